@@ -66,7 +66,7 @@ export class SqliteRunner implements TenantRunner {
     this.code = {
       commands: Object.keys(commands),
       queries: Object.keys(queries),
-      release: releaseOf(migrations.own, functions),
+      release: releaseOf(migrations.own, functions, settings.module),
       differsInOrder: (order) => differsInOrder(migrations, order),
     };
   }

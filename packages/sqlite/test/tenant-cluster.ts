@@ -57,7 +57,7 @@ export async function tenantCluster(size: number, common: Options = {}, folders:
   const client = await members[0]!.client();
   await until('all groups have all members', () =>
     [...members[0]!.node.routing().groups.values()].every(
-      ({ voters }) => voters.length === Math.min(size, common.replicationFactor ?? 3),
+      ({ voters }) => voters.length >= Math.min(size, common.replicationFactor ?? 3),
     ),
   );
   return {

@@ -65,7 +65,9 @@ test('a release whose migration fails for most tenants stops at its first member
   const bad = await start(1, { migrations, onFailed: failed.resolve });
   await expect(bad.ready()).rejects.toMatchObject({ ...REFUSED, details: { key: 'migrations[2]' } });
   expect(await failed.promise).toMatchObject(REFUSED);
-  expect(bad.readiness().checks.filter(({ ok }) => !ok)).toMatchObject([{ name: 'release' }]);
+  // The check may end before group 0 has a leader again.
+  const failing = () => bad.readiness().checks.flatMap(({ ok, name }) => (ok ? [] : name));
+  await until('only the release keeps it unready', () => failing().join() === 'release', PATIENT);
   await expect(add(bad, 'new', ['x'])).rejects.toMatchObject(REFUSED);
   for (const key of [...KEYS, 'new']) {
     await add(members[2]!, key, ['later']);
@@ -74,6 +76,28 @@ test('a release whose migration fails for most tenants stops at its first member
     ]);
   }
   expect((await reports()).map(({ release }) => release?.state).sort()).toEqual(['accepted', 'accepted', 'refused']);
+});
+
+test('one odd tenant does not stop a release', async () => {
+  const { members, start } = await tenantCluster(1);
+  for (const key of ['a', 'b', 'odd']) await add(members[0]!, key, [key]);
+  const migrations = [FIRST, "ALTER TABLE notes ADD rank CHECK (text <> 'odd')"];
+  const renewed = await start(0, { migrations });
+  await renewed.ready();
+  expect(await add(renewed, 'a', ['next'])).toBe(2);
+  await expect(add(renewed, 'odd', ['next'])).rejects.toMatchObject(REFUSED);
+});
+
+test('a restart with the same release does not wait for the majority of group 1', async () => {
+  const { members, start } = await tenantCluster(5, { numGroups: 4 });
+  await Promise.all(members.map((member) => member.ready()));
+  const votersOf = (group: number) => members[0]!.node.routing().groups.get(group)!.voters;
+  await until('group 0 has all members', () => votersOf(0).length === 5, PATIENT);
+  const placeOf = (id: number): number => members.findIndex(({ node }) => node.nodeId === id);
+  const places = votersOf(1).map(placeOf);
+  for (const place of places.slice(1)) await members[place]!.stop();
+  const restarted = await start(members.findIndex((_, place) => !places.includes(place)));
+  await expect(restarted.ready(AbortSignal.timeout(PATIENT.timeoutMs))).resolves.toBeUndefined();
 });
 
 test('after a release is taken back, the next one runs its own migration on every tenant', async () => {

@@ -27,6 +27,7 @@ export {
   type MigrationList,
   type MigrationScript,
   type Release,
+  ANY_PARAMETERS,
   RELEASE_IDS_FROM,
   wordsOf,
 } from './deploys/release.js';

@@ -137,6 +137,7 @@ export class TenantRequests {
   #canRun(kind: 'commands' | 'queries', call: Call, newer: NewerRelease | undefined): boolean {
     // Without arguments, it stands in for a command that its caller has given up. Its failure must be logged.
     if (kind === 'commands' && call.args.length === 0) return true;
+    if (newer === undefined) this.#parts.deploys.seenArguments.note(call);
     return this.#member.runner.code[kind].includes(call.name) && newer?.args.obstacleTo(call) === undefined;
   }
 

@@ -1,10 +1,9 @@
 // What the source text of a command or a query tells about it. Runtimes and bundlers change that text in small ways.
+import { ANY_PARAMETERS } from '@flotilla/tenants/internal';
 
 /** Spaces and comments, or else one token: a string, a template, a word, a number or any other character. */
 const TOKEN =
   /\s+|\/\/[^\n]*|\/\*[^]*?\*\/|('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[^]|[^`\\])*`|[\p{L}\p{N}_$]+|\.{3}|=>|[^])/gu;
-/** More than a call can have. */
-const ANY_NUMBER = 2 ** 30;
 
 function tokensOf(text: string): string[] {
   return Array.from(text.matchAll(TOKEN)).flatMap(([, token]) => token ?? []);
@@ -21,14 +20,14 @@ export function plainTextOf(text: string): string {
 /** How many arguments a function takes after `db`. Unlike its `length`, that includes those with defaults. */
 export function parametersOf(text: string): number {
   const tokens = tokensOf(text);
-  if (tokens.includes('arguments') || text.includes('[native code]')) return ANY_NUMBER;
+  if (tokens.includes('arguments') || text.includes('[native code]')) return ANY_PARAMETERS;
   if (tokens[1] === '=>') return 0;
   let [depth, commas] = [0, 0];
   for (let at = tokens.indexOf('('); at < tokens.length; at++) {
     const token = tokens[at] as string;
     if ('([{'.includes(token)) depth++;
     else if (')]}'.includes(token) && --depth === 0) break;
-    else if (depth === 1 && token === '...') return ANY_NUMBER;
+    else if (depth === 1 && token === '...') return ANY_PARAMETERS;
     else if (depth === 1 && token === ',' && tokens[at + 1] !== ')') commas++;
   }
   return commas;

@@ -1,10 +1,15 @@
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { type MigrationList, type Release, RELEASE_IDS_FROM, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 import { parametersOf, plainTextOf } from './function-text.js';
 
-/** What the other members learn of this member's code. A change that is only in a helper function does not show. */
-export function releaseOf(list: MigrationList, { commands, queries }: TenantFunctions): Release {
+/**
+ * What the other members learn of this member's code.
+ *
+ * @param module Its URL. Without it, a change that is only in a helper function or behind a wrapper does not show
+ */
+export function releaseOf(list: MigrationList, { commands, queries }: TenantFunctions, module?: string): Release {
   const all = Object.entries({ ...commands, ...queries }).sort(([one], [other]) => (one < other ? -1 : 1));
   const texts = all.map(([name, run]) => ({
     name,
@@ -12,11 +17,20 @@ export function releaseOf(list: MigrationList, { commands, queries }: TenantFunc
     parameters: parametersOf(String(run)),
   }));
   const digest = createHash('sha256')
-    .update(JSON.stringify([list.schema, texts]))
+    .update(JSON.stringify([list.schema, texts, module && textOf(module)]))
     .digest();
   return {
     ...list,
     id: RELEASE_IDS_FROM + digest.readUIntBE(0, 6),
     functions: texts.map(({ name, text, parameters }) => ({ name, parameters, words: wordsOf(text) })),
   };
+}
+
+/** Empty for a module that is no file. If a file is missing, its import reports that. */
+function textOf(module: string): string {
+  try {
+    return plainTextOf(readFileSync(new URL(module), 'utf8'));
+  } catch {
+    return '';
+  }
 }

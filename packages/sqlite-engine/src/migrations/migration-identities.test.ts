@@ -70,6 +70,11 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
     'conflict',
   ],
   [
+    'a squash of 0.8, with its placeholder',
+    { ran: [TABLE, INDEX], list: [`${EDITED + TABLE}; SELECT 2`, `${EDITED}SELECT 1`, CENTS], isLegacy: true },
+    [2],
+  ],
+  [
     'a mark for a revert',
     { ran: [TABLE, INDEX], list: [TABLE, `-- flotilla: reverted ${idOf(INDEX)}\n${CENTS}`] },
     [1],

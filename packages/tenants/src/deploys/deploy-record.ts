@@ -4,8 +4,8 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { compareHistory, conflictText, type MigrationIdentity } from './migration-identity.js';
 import type { MigrationScript, Release } from './release.js';
 
-/** The schemas of so many releases that were taken back are remembered. */
-const COVERING_MAX = 32;
+/** So many earlier releases are remembered. */
+const RELEASES_MAX = 32;
 
 /** It is stored as JSON. A later release may add fields. */
 export interface DeployRecord {
@@ -18,6 +18,8 @@ export interface DeployRecord {
   readonly reverted: readonly MigrationIdentity[];
   /** The schemas of earlier releases that have all its migrations. */
   readonly covering: readonly number[];
+  /** The last releases, each with the number of its first deploy. */
+  readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
   /** By node id: the release with which each member has last passed, and the number of that deploy. */
   readonly members: Readonly<Record<number, { readonly release: number; readonly deploy: number }>>;
 }
@@ -61,6 +63,11 @@ export function checkAgainst(
     );
 }
 
+/** The number of a release's first deploy, if the record still has it. */
+export function firstDeployOf(record: DeployRecord | undefined, release: Release): number | undefined {
+  return record?.firstDeploys.find(([id]) => id === release.id)?.[1];
+}
+
 /** The record after a member has passed with a release. @param members The ids of all members */
 export function withDeploy(
   record: DeployRecord | undefined,
@@ -81,7 +88,11 @@ export function withDeploy(
     schema: release.schema,
     migrations: release.migrations.map(({ label: _label, text: _text, ...identity }) => identity),
     reverted: compareHistory(earlier, release.migrations).unknown,
-    covering: covering.slice(-COVERING_MAX),
+    covering: covering.slice(-RELEASES_MAX),
+    firstDeploys: [
+      ...(record?.firstDeploys ?? []).filter(([id]) => id !== release.id),
+      [release.id, firstDeployOf(record, release) ?? deploy] as const,
+    ].slice(-RELEASES_MAX),
     members: { ...Object.fromEntries(others), [member]: { release: release.id, deploy } },
   };
 }

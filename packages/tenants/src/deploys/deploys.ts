@@ -9,9 +9,10 @@ import type { Call } from '@flotilla/protocol/internal';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { MemberCode } from '../leader/member-code.js';
 import type { TenantMember } from '../tenant-member.js';
+import { firstDeployOf } from './deploy-record.js';
 import { MemberReleases } from './member-releases.js';
 import { includesAll } from './migration-identity.js';
-import { NewerArguments } from './newer-arguments.js';
+import { NewerArguments, SeenArguments } from './newer-arguments.js';
 import { type ClientSource, ReleaseCheck, type ReleaseState } from './release-check.js';
 import { type DeployedRelease, isNewer, type MigrationList, type Release, RELEASE_IDS_FROM } from './release.js';
 
@@ -35,6 +36,7 @@ interface View {
 /** Decides which release a call runs on, and which migrations its tenant needs. */
 export class Deploys {
   readonly own: Release;
+  readonly seenArguments: SeenArguments;
   readonly #member: TenantMember;
   readonly #code: MemberCode;
   readonly #check: ReleaseCheck;
@@ -46,6 +48,7 @@ export class Deploys {
 
   constructor(member: TenantMember, code: MemberCode, scratch: string) {
     const own = (this.own = member.runner.code.release);
+    this.seenArguments = new SeenArguments(own);
     this.#member = member;
     this.#code = code;
     this.#check = new ReleaseCheck(member, own, scratch);
@@ -160,7 +163,9 @@ export class Deploys {
   get #accepted(): DeployedRelease | undefined {
     const { state } = this;
     if (state.kind !== 'accepted') return undefined;
-    return { ...this.own, deploy: state.deploy, reverted: state.record?.reverted.map(({ id }) => id) ?? [] };
+    const { deploy, record } = state;
+    const firstDeploy = firstDeployOf(record, this.own) ?? deploy;
+    return { ...this.own, deploy, firstDeploy, reverted: record?.reverted.map(({ id }) => id) ?? [] };
   }
 
   #viewed(): View {
@@ -170,7 +175,7 @@ export class Deploys {
     for (const [, release] of others) {
       if (own === undefined || newer.has(release.id) || !isNewer(release, own)) continue;
       const members = others.flatMap(([id, each]) => (each.id === release.id || isNewer(each, release) ? [id] : []));
-      newer.set(release.id, { release, members, args: new NewerArguments(own, release) });
+      newer.set(release.id, { release, members, args: new NewerArguments(own, release, this.seenArguments) });
     }
     const all = [...newer.values()];
     return (this.#view = {

@@ -100,6 +100,8 @@ function verdictOn(
   // A migration that was merged late stands elsewhere in a history than in the list, and shifts the places of others.
   if (isMarked && shares('schemaChanges') && (isInItsPlace || !wasReverted)) return 'edit';
   if (!isInItsPlace) return 'other';
+  // With release 0.8, a squash left such placeholders. To skip one loses nothing.
+  if (migration.hasBareMark && migration.schemaChanges.length + migration.tables.length === 0) return 'edit';
   if (isMarked && ran.schemaChanges.length === 0 && shares('tables')) return ran.isLegacy === true ? 'edit' : 'unclear';
   return wasReverted ? 'other' : 'unclear';
 }

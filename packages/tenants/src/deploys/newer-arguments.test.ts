@@ -1,7 +1,7 @@
 import { callOf } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
-import { NewerArguments } from './newer-arguments.js';
-import { type MigrationScript, type Release, wordsOf } from './release.js';
+import { NewerArguments, SeenArguments } from './newer-arguments.js';
+import { ANY_PARAMETERS, type MigrationScript, type Release, wordsOf } from './release.js';
 
 const releaseOf = (sql: string, functions: Record<string, [parameters: number, text: string]>): Release => ({
   id: 0,
@@ -14,14 +14,25 @@ const releaseOf = (sql: string, functions: Record<string, [parameters: number, t
   })),
 });
 
+const TABLE = 'CREATE TABLE guests (name, room)';
+const older = releaseOf(TABLE, {
+  add: [1, 'name'],
+  move: [1, 'name'],
+  save: [1, 'values(row)'],
+  wrapped: [ANY_PARAMETERS, 'args'],
+});
+const seen = new SeenArguments(older);
+seen.note(callOf('wrapped', ['Ada']));
 const args = new NewerArguments(
-  releaseOf('CREATE TABLE guests (name, room)', { add: [1, 'name'], move: [1, 'name'], save: [1, 'values(row)'] }),
-  releaseOf('CREATE TABLE guests (name, room, phone_number)', {
+  older,
+  releaseOf(`${TABLE}; ALTER TABLE guests ADD phone_number; CREATE TABLE invoices (currency)`, {
     add: [2, 'name, phone'],
     move: [1, 'name, room'],
     save: [1, 'values(row)'],
+    wrapped: [ANY_PARAMETERS, 'args'],
     leave: [0, ''],
   }),
+  seen,
 );
 
 test.for<[string, unknown[], boolean]>([
@@ -32,7 +43,16 @@ test.for<[string, unknown[], boolean]>([
   ['move', [{ name: 'Ada', room: 4 }], false],
   ['save', [[{ name: 'Ada', room: 4 }], 'ignored by both'], true],
   ['save', [[{ name: 'Ada', phoneNumber: '555' }]], false],
+  ['save', [{ currency: 'EUR' }], true],
+  ['wrapped', ['Grace'], true],
+  ['wrapped', ['Grace', '555'], false],
   ['leave', [], false],
 ])('older code can run %s with %j: %s', ([name, values, canRun]) => {
   expect(args.obstacleTo(callOf(name, values)) === undefined).toBe(canRun);
+});
+
+test('a table that takes the place of another may have new columns', () => {
+  const sql = `${TABLE}; CREATE TABLE next (name, room, phone); DROP TABLE guests; ALTER TABLE next RENAME TO guests`;
+  const rebuilt = new NewerArguments(older, releaseOf(sql, { save: [1, 'values(row)'] }), seen);
+  expect(rebuilt.obstacleTo(callOf('save', [{ phone: '555' }]))).toBeDefined();
 });

@@ -3,7 +3,7 @@
 import { shown } from '@flotilla/errors/internal';
 import { decodeValue } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { type FunctionOutline, type Release, wordsOf } from './release.js';
+import { ANY_PARAMETERS, type FunctionOutline, type Release, wordsOf } from './release.js';
 
 /** What only the newer version of a function takes. */
 interface Additions {
@@ -13,14 +13,38 @@ interface Additions {
   readonly words: ReadonlySet<string>;
 }
 
+/** The text of a wrapper such as `(db, ...args) => run(db, ...args)` hides its parameters. Its calls show them. */
+export class SeenArguments {
+  /** By function with a rest parameter: the most arguments of any call that did not come from a newer release. */
+  readonly #counts: Map<string, number>;
+
+  constructor({ functions }: Release) {
+    this.#counts = new Map(
+      functions.flatMap(({ name, parameters }) => (parameters < ANY_PARAMETERS ? [] : [[name, 0]])),
+    );
+  }
+
+  note({ name, args }: Call): void {
+    const known = this.#counts.get(name);
+    if (known !== undefined) this.#counts.set(name, Math.max(known, countOf(argumentsOf(args))));
+  }
+
+  /** Infinity for a function that shows its parameters. */
+  mostFor(name: string): number {
+    return this.#counts.get(name) ?? Infinity;
+  }
+}
+
 /** Tells which calls of a newer release an older one cannot run. */
 export class NewerArguments {
   /** By function. One that the older release lacks has none. */
   readonly #additions = new Map<string, Additions | undefined>();
+  readonly #seen: SeenArguments;
 
-  constructor(older: Release, newer: Release) {
-    const [known, ofMigrations] = [new Set(wordsOfMigrations(older)), wordsOfMigrations(newer)];
-    const newInSchema = ofMigrations.filter((word) => !known.has(word));
+  constructor(older: Release, newer: Release, seen: SeenArguments) {
+    this.#seen = seen;
+    const known = new Set(wordsOf(sqlOf(older).join('\n')));
+    const newInSchema = wordsOf(sqlOf(newer).flatMap(changesOfTables).join('\n')).filter((word) => !known.has(word));
     const own = new Map(older.functions.map((each) => [each.name, each]));
     for (const each of newer.functions) {
       const before = own.get(each.name);
@@ -32,10 +56,9 @@ export class NewerArguments {
   obstacleTo({ name, args }: Call): string | undefined {
     const additions = this.#additions.get(name);
     if (additions === undefined) return this.#additions.has(name) ? 'is new' : undefined;
-    if (additions.argumentsMax === Infinity && additions.words.size === 0) return undefined;
-    const values = decodeValue(args);
-    if (!Array.isArray(values)) return undefined;
-    if (values.findLastIndex((value) => value !== undefined) >= additions.argumentsMax) return 'has a new argument';
+    const values = argumentsOf(args);
+    if (countOf(values) > additions.argumentsMax) return 'has a new argument';
+    if (countOf(values) > this.#seen.mostFor(name)) return 'has a rest parameter, and more arguments than before';
     const property = propertyAmong(values, additions.words);
     return property && `has an argument with the new property ${shown(property)}`;
   }
@@ -49,8 +72,24 @@ function additionsOf(older: FunctionOutline, newer: FunctionOutline, newInSchema
   };
 }
 
-function wordsOfMigrations({ migrations }: Release): string[] {
-  return wordsOf(migrations.map(({ text }) => text.replaceAll(/--[^\n]*/g, '')).join('\n'));
+function argumentsOf(args: Uint8Array): readonly unknown[] {
+  const values = decodeValue(args);
+  return Array.isArray(values) ? values : [];
+}
+
+function countOf(values: readonly unknown[]): number {
+  return values.findLastIndex((value) => value !== undefined) + 1;
+}
+
+function sqlOf({ migrations }: Release): string[] {
+  return migrations.map(({ text }) => text.replaceAll(/--[^\n]*/g, ''));
+}
+
+/**
+ * Older code knows no new table. But Drizzle and Prisma add some columns by putting a new table in the old one's place.
+ */
+function changesOfTables(sql: string): string[] {
+  return /\bRENAME\s+TO\b/i.test(sql) ? [sql] : (sql.match(/\bALTER\s+TABLE\b[^;]*/gi) ?? []);
 }
 
 function propertyAmong(value: unknown, words: ReadonlySet<string>): string | undefined {

@@ -14,6 +14,8 @@ import type { Release } from './release.js';
 const RECORD_KEY = `deploys/${DEFAULT_MACHINE}`;
 /** The pauses between the attempts of a check, while the cluster does not answer (ms). */
 const PAUSES = { firstMs: 20, maxMs: 1_000 };
+/** The time for one read of the record (ms). */
+const READ_MS = 3_000;
 
 /** Where the release of this member stands. While it is `trying`, it runs new migrations on copies. */
 export type ReleaseState =
@@ -58,7 +60,12 @@ export class ReleaseCheck {
   async #attempt(client: FlotillaClient): Promise<boolean> {
     const [{ node, signal }, release] = [this.#member, this.#release];
     const call = { keyspace: DIRECTORY_KEYSPACE, signal };
-    const stored = await client.get(RECORD_KEY, call);
+    const stored = await client.get(RECORD_KEY, { ...call, timeoutMs: READ_MS }).catch(async (error: unknown) => {
+      // Any replica can tell that this is only a restart, which must not wait for a majority of their group.
+      const last = await client.get(RECORD_KEY, { ...call, timeoutMs: READ_MS, consistency: 'stale' });
+      if (last?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
+      return last;
+    });
     let record = stored?.json<DeployRecord>();
     // A restart is not a deploy, even if other members have a later release by now.
     if (record?.members[node.nodeId]?.release !== release.id) {

@@ -5,6 +5,9 @@ import { includesAll, type MigrationIdentity } from './migration-identity.js';
 /** The ids of releases begin here. A call carries one in the place of a typed machine's version, which is lower. */
 export const RELEASE_IDS_FROM: number = 2 ** 32;
 
+/** More than a call can have. */
+export const ANY_PARAMETERS: number = 2 ** 30;
+
 /** A migration, as any member can run it. */
 export interface MigrationScript extends MigrationIdentity {
   /** For messages: its place in the option, or its file. */
@@ -23,7 +26,7 @@ export interface MigrationList {
 /** What the text of a command or a query tells about the arguments that it takes. */
 export interface FunctionOutline {
   readonly name: string;
-  /** After `db`. With a rest parameter, more than a call can have. */
+  /** After `db`. With a rest parameter, `ANY_PARAMETERS`. */
   readonly parameters: number;
   /** See `wordsOf`. */
   readonly words: readonly string[];
@@ -39,6 +42,8 @@ export interface Release extends MigrationList {
 export interface DeployedRelease extends Release {
   /** A later deploy has a higher one. */
   readonly deploy: number;
+  /** That of its first deploy, which is lower if the team has gone back to it. */
+  readonly firstDeploy: number;
   /** The ids of the migrations that the cluster had taken back by then. */
   readonly reverted: readonly string[];
 }
@@ -47,6 +52,7 @@ const texts = list(utf8());
 export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<DeployedRelease>({
   id: varint,
   deploy: varint,
+  firstDeploy: varint,
   reverted: texts,
   schema: u32,
   migrations: list(
@@ -72,7 +78,18 @@ export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<DeployedRelease>(
 export function isNewer(one: DeployedRelease, other: DeployedRelease): boolean {
   if (one.id === other.id) return false;
   const hasAll = includesAll(one.migrations, other.migrations);
-  return hasAll === includesAll(other.migrations, one.migrations) ? one.deploy > other.deploy : hasAll;
+  if (hasAll !== includesAll(other.migrations, one.migrations)) return hasAll;
+  const isLater = one.firstDeploy > other.firstDeploy;
+  if (isLater === one.deploy > other.deploy) return isLater;
+  // The team is going back. The later code stays newer, unless it has only taken functions or arguments away.
+  const [later, earlier] = isLater ? [one, other] : [other, one];
+  return isLater !== (takesMore(earlier, later) && !takesMore(later, earlier));
+}
+
+/** Whether a release has a function or an argument that another lacks. */
+function takesMore({ functions }: Release, other: Release): boolean {
+  const known = new Map(other.functions.map(({ name, parameters }) => [name, parameters]));
+  return functions.some(({ name, parameters }) => parameters > (known.get(name) ?? -1));
 }
 
 /** The names in a text of JavaScript or SQL, so that `phoneNumber` and `phone_number` are equal. */

@@ -73,7 +73,7 @@ function isPublished(file) {
 function entriesOf(manifest) {
   const found = {};
   for (const [path, conditions] of Object.entries(manifest.exports ?? {})) {
-    const source = conditions['@flotilla/source'];
+    const source = (conditions.node ?? conditions)['@flotilla/source'];
     if (typeof source === 'string') found[path] = source;
   }
   return found;

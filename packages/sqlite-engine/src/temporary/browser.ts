@@ -1,4 +1,5 @@
-// What a page gets instead of index.ts. The type checker reads it for all runtimes, since it is portable.
+// What a page, or a bundle for any platform, gets instead of index.ts. The type checker reads it for all runtimes,
+// since it is portable.
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { TemporaryEngine } from './engine-api.js';
 

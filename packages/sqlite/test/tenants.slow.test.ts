@@ -146,7 +146,7 @@ describe('a migration', () => {
   ];
 
   test('runs at first use, and one that fails for a tenant stops only that one', async () => {
-    const { members, start, reports } = await tenantCluster(1);
+    const { members, at, start, reports } = await tenantCluster(1);
     for (const [key, text] of [
       ['used', 'a'],
       ['idle', 'a'],
@@ -160,7 +160,11 @@ describe('a migration', () => {
     expect(await reports()).toMatchObject([{ count: 3, unmigrated: 2, failedCount: 1, failed: [{ key: 'bad' }] }]);
     await expect(member.migrateAll()).rejects.toMatchObject({ code: 'InvalidConfig' });
     expect(await reports()).toMatchObject([{ unmigrated: 1 }]);
+    await until('the failure is saved', () => globSync(at('0/machines/*/failed-migrations')).length > 0);
+    await start(0, { migrations });
+    await until('the failure is known again', async () => (await reports())[0]?.failed[0]?.key === 'bad');
     const old = await start(0);
+    expect(await reports()).toMatchObject([{ failedCount: 0 }]);
     expect([await old.of('bad').texts(), await old.of('idle').add('b')]).toEqual([['a', 'A'], 2]);
     const edited = `-- flotilla: edited\nDELETE FROM notes WHERE text = 'A'; ${migrations[1]}`;
     const mended = await start(0, { migrations: migrations.with(1, edited) });

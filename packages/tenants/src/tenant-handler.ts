@@ -77,7 +77,7 @@ export class TenantHandler implements CallHandler {
   constructor(options: TenantOptions, replicas: Replicas) {
     this.#options = options;
     this.#replicas = replicas;
-    // Not every caller asks for it.
+    // A refusal also shows in the readiness, so it is no unhandled rejection if nobody awaits this.
     this.#accepted.promise.catch(() => undefined);
   }
 
@@ -197,6 +197,7 @@ async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> 
     parts.walks.forgetAbandoned();
     parts.uploads.forgetIdle();
     await parts.runs.room.keepCurrent();
+    parts.runs.failedMigrations.save();
   };
   while (!signal.aborted) {
     const pauseMs = node.mayUse(FeatureLevel.tenants) ? UPKEEP_MS.usual : UPKEEP_MS.starting;

@@ -1,11 +1,10 @@
 // What operators see of a member's tenants.
 import type { ReadinessCheck } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
 import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
 import type { ReleaseState } from './deploys/release-check.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { NO_KEY } from './format/tenant-record.js';
-import { groupOf, leads, type TenantMember } from './tenant-member.js';
+import { leads, type TenantMember } from './tenant-member.js';
 import type { RequestParts } from './tenant-requests.js';
 
 /** A call that runs for longer is reported (ms). */
@@ -43,16 +42,9 @@ export function reportOf(
   const total = (of: (directory: (typeof led)[number]) => number): number =>
     led.reduce((sum, each) => sum + of(each), 0);
   const shownKey = (key: string): string | null => (key === NO_KEY ? null : key);
-  const reasons = (errors: readonly (readonly [string, FlotillaError])[]): TenantsReport['failed'] =>
-    errors.slice(0, REPORTED_MAX).map(([key, { message }]) => ({ key: shownKey(key), reason: message }));
-  const failed = runs.failedMigrations.current((key, { stamp, schema }) => {
-    const replica = replicas.find(groupOf(node, key));
-    const record = replica?.directory.get(key);
-    // An older release may write to the tenant meanwhile, which need not mend it.
-    const wanted = deploys.listInUse(schema);
-    if (replica === undefined || wanted === undefined) return false;
-    return record === undefined ? stamp === 0 : !deploys.has(record, wanted);
-  });
+  const reasons = (failures: readonly { key: string; message: string }[]): TenantsReport['failed'] =>
+    failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: shownKey(key), reason: message }));
+  const failed = runs.failedMigrations.current();
   const { newest, state } = deploys;
   const [damaged, now] = [mending.failures, runtime.now()];
   const slow = [lanes, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
@@ -73,7 +65,7 @@ export function reportOf(
     failedCount: failed.length,
     failed: reasons(failed),
     damagedCount: damaged.length,
-    damaged: reasons(damaged),
+    damaged: reasons(damaged.map(([key, { message }]) => ({ key, message }))),
     isDiskLow: runs.room.isLow,
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),

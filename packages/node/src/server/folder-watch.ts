@@ -79,7 +79,7 @@ export class FolderWatch implements Disposable {
 }
 
 async function diskOf(folder: string): Promise<DiskStatus | undefined> {
-  // Storage reports the errors of a disk.
+  // Storage reports the errors of a disk, so the status only leaves out its size.
   const space = await diskSpaceOf(folder).catch(() => undefined);
   return space?.sizeBytes === 0 ? undefined : space;
 }

@@ -26,7 +26,10 @@ export function releaseOf(list: MigrationList, { commands, queries }: TenantFunc
   };
 }
 
-/** Empty for a module that is no file. If a file is missing, its import reports that. */
+/**
+ * Empty for a module that is not a file, such as one with an `https:` URL. If a file is missing, its import reports
+ * that.
+ */
 function textOf(module: string): string {
   try {
     return plainTextOf(readFileSync(new URL(module), 'utf8'));

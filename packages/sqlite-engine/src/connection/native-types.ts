@@ -13,6 +13,8 @@ export interface NativeDatabase extends DatabaseSync {
   readonly isTransaction: boolean;
   prepare(sql: string): NativeStatement;
   function(name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void;
+  /** Older runtimes lack it. `length` is that of the longest text or blob, in bytes. */
+  readonly limits?: { length: number };
   /** Only runtimes that have it are defensive. */
   enableDefensive?(isOn: boolean): void;
 }

@@ -1,6 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { RunOrder } from '@flotilla/tenants/internal';
+import { PAGE_BYTES, type RunOrder } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
+import { boundValues } from './bounded-rows.js';
 import { runTogether } from './shared-transaction.js';
 import { runCommand, runQuery, type TenantCall, type TenantFunctions } from './tenant-calls.js';
 
@@ -22,6 +23,7 @@ export interface Batch {
 export function runBatch(connection: PlainConnection, batch: Batch): Uint8Array[][] {
   const { order, functions, runtime } = batch;
   const { kind, key, requests, limit, recursionMs } = order;
+  using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (order.record?.pages ?? 0)) : undefined;
   const all = requests
     .flatMap(({ caller, calls }) => calls.map((call) => ({ caller, call })))
     .slice(0, batch.callsMax)

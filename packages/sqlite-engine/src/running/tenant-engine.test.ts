@@ -59,6 +59,12 @@ test('the queries of all missing tenants share one empty database', async () => 
   expect(one).toEqual(other);
 });
 
+test('a query cannot make a value that is far larger than its tenant', async () => {
+  const { engine, orderOf } = await newEngine();
+  using run = engine.run(orderOf('queries', [['read', 'SELECT length(randomblob(300000000))']]));
+  expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ errcode: 18 }));
+});
+
 test('after a write that found no room, the calls before it run again on a new connection', async () => {
   const { engine, orderOf } = await newEngine();
   const small: [string, string] = ['run', 'INSERT INTO t VALUES (1)'];

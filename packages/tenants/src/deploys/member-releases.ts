@@ -88,6 +88,7 @@ export class MemberReleases {
     const hostEpoch = peers?.hostEpochOf(member);
     const texts = new Map(this.#own.migrations.map(({ id, text }) => [id, text]));
     this.#asking.add(member);
+    // A member that does not answer counts as one without a release, and is asked again.
     const answer = await peers?.call(member, ASK_RELEASE, [...texts.keys()]).catch(() => undefined);
     this.#asking.delete(member);
     const known = this.#known.get(member);

@@ -6,6 +6,7 @@ import { notLeader } from '@flotilla/kv/internal/endpoint';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { Deploys } from '../deploys/deploys.js';
+import { FailedMigrations } from '../deploys/failed-migrations.js';
 import type { MigrationList } from '../deploys/release.js';
 import { CHUNK_LIMITS, type FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
@@ -19,7 +20,6 @@ import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
-import { FailedMigrations } from './failed-migrations.js';
 import type { Place, ReadJob, WriteJob } from './jobs.js';
 import { MemberRoom } from './member-room.js';
 import { QueryHistory } from './query-history.js';
@@ -93,7 +93,7 @@ export class TenantRuns {
     this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
     this.room = new MemberRoom(member);
     this.proposer = new ChangeProposer(member, this.room);
-    this.failedMigrations = new FailedMigrations(member.runtime);
+    this.failedMigrations = new FailedMigrations(member, deploys);
   }
 
   /** Resolves once a tenant's file is as its record says, unless it is damaged. A leader's sessions are complete. */
@@ -221,7 +221,7 @@ export class TenantRuns {
       const { migrations, schema } = mustMigrate || record === undefined ? notedOf(visit.wanted) : record;
       return this.#ran(visit, run, { stamp, migrations, schema, keptPages: record?.pages ?? 0 });
     } catch (error) {
-      if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(key, attempt, error, begunAt);
+      if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(visit, attempt, error, begunAt);
       throw error;
     }
   }
@@ -237,7 +237,7 @@ export class TenantRuns {
       const reason = `the disk of a member has no room to migrate ${tenantName(visit.key)}. Free some space, or add members`;
       const error = invalidConfig('migrations', reason, { cause });
       this.failedMigrations.note(
-        visit.key,
+        visit,
         { stamp: visit.record?.stamp ?? 0, schema: visit.wanted.schema },
         error,
         begunAt,

@@ -21,6 +21,8 @@ export type {
   VacuumOrder,
 } from './leader/runner.js';
 export { TENANT_HISTORY, type TenantGroups, tenantGroups } from './tenant-groups.js';
+export { type DeployRecord, withDeploy } from './deploys/deploy-record.js';
+export { checkAgainst } from './deploys/deploy-rules.js';
 export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
 export {
   type FunctionOutline,

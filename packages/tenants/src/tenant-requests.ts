@@ -64,7 +64,7 @@ export class TenantRequests {
     lanes.write(place, {
       request: endingOnce(request),
       task: { kind: 'calls', caller, calls },
-      given: newer?.release,
+      given: newer?.given,
       isCancelled: request.isCancelled,
     });
   }
@@ -126,7 +126,7 @@ export class TenantRequests {
     const job: ReadJob = {
       caller,
       calls: [call],
-      given: newer?.release,
+      given: newer?.given,
       isWanted,
       answer: (outcome) => answer(outcome as Uint8Array),
       fail,

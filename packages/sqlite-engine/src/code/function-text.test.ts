@@ -29,6 +29,20 @@ test.for<[string, string, boolean]>([
   expect(isSameFunction(given, ADD)).toBe(isSame);
 });
 
+const SELL = "(db, euros) => { if (euros > 1_000.5) return 0.5; return db.run('VALUES (? + 1)', euros * 100); }";
+
+test.for<[string, string, boolean]>([
+  ['1_000.5', '1000.5', true],
+  ['0.5;', '.5;', true],
+  ['100', '1e2', true],
+  ['* 100', '* 10', false],
+  ['* 100', '/ 100', false],
+  ['+ 1', '+ 2', false],
+  ['if (euros > 1_000.5) return 0.5;', '', false],
+])('with %s replaced by %s, a function is the same: %s', ([old, replacement, isSame]) => {
+  expect(isSameFunction(SELL.replace(old, replacement), SELL)).toBe(isSame);
+});
+
 test('Node and Deno give a function with types the same plain text', () => {
   expect(plainTextOf("(db          , id        ) => { /* x */ return (db.get('a', id)       ); }")).toBe(
     plainTextOf('(db, id)=>{\n return db.get("a", id);\n}'),

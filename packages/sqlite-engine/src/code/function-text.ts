@@ -5,6 +5,13 @@ import { ANY_PARAMETERS } from '@flotilla/tenants/internal';
 const TOKEN =
   /\s+|\/\/[^\n]*|\/\*[^]*?\*\/|('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[^]|[^`\\])*`|[\p{L}\p{N}_$]+|\.{3}|=>|[^])/gu;
 
+const BRANCHES = 'if|else|for|while|return|throw|try|catch';
+const NAME = new RegExp(String.raw`(?<![\w$.])(?!(?:${BRANCHES})\b)[\p{L}_$][\p{L}\p{N}_$]*`, 'gu');
+const LOGIC = new RegExp(
+  String.raw`\b(?:if|for|while|throw|try)\b|(?<![\w$])\.?\d[\w.]*(?:-\d+)?|(?<!=)[-+*/%<>!]`,
+  'g',
+);
+
 function tokensOf(text: string): string[] {
   return Array.from(text.matchAll(TOKEN)).flatMap(([, token]) => token ?? []);
 }
@@ -36,6 +43,7 @@ export function parametersOf(text: string): number {
 /**
  * Whether two texts are those of one function. A bundler or a test runner may have renamed the variables of the given
  * one, and made properties of its imports. So it compares what those leave alone: parameters, strings and properties.
+ * If no name differs, nothing has inlined or shortened the code, and its numbers and operators must be equal too.
  */
 export function isSameFunction(given: string, imported: string): boolean {
   if (given === imported) return true;
@@ -47,15 +55,24 @@ export function isSameFunction(given: string, imported: string): boolean {
     isIn(strings, otherStrings) &&
     isIn(otherStrings, strings) &&
     isIn(propertiesOf(other), [...one, ...strings]) &&
-    isIn(propertiesOf(one), [...other, ...otherStrings, 'default'])
+    isIn(propertiesOf(one), [...other, ...otherStrings, 'default']) &&
+    (setOf(one, NAME) !== setOf(other, NAME) || setOf(one, LOGIC) === setOf(other, LOGIC))
   );
+}
+
+/** The tokens of a kind, each once. Printers write a number in different ways. */
+function setOf(tokens: readonly string[], kind: RegExp): string {
+  const code = tokens.filter((token) => !/^['"`]/.test(token)).join(' ');
+  const found = code.replaceAll(/(?<=\d(?:e)?) ([.-]) (?=\d)|(\.) (?=\d)/g, '$1$2').match(kind) ?? [];
+  const plain = found.map((each) => (/^\.?\d/.test(each) ? String(Number(each.replaceAll(/_|n$/g, ''))) : each));
+  return [...new Set(plain)].sort().join(' ');
 }
 
 /** Without the expressions in templates, and the escapes. */
 function wordsInStrings(tokens: readonly string[]): string[] {
   const strings = tokens.filter((token) => token.length > 1 && /^['"`]/.test(token));
   const text = strings.join(' ').replaceAll(/\$\{[^}]*\}|\\(?:u\{?[\da-f]+|x[\da-f]{2}|.)/gi, ' ');
-  return text.match(/[a-z]\w+/gi) ?? [];
+  return text.match(/[a-z]\w+|\d+/gi) ?? [];
 }
 
 function propertiesOf(tokens: readonly string[]): string[] {

@@ -41,6 +41,11 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
     { ran: [TABLE], list: ['-- rooms\r\ncreate table rooms(\r\n  name,\r\n  price\r\n);', CENTS] },
     [1],
   ],
+  [
+    'a migration that names itself as reverted',
+    { ran: [TABLE, CENTS], list: [TABLE, `-- flotilla: reverted ${idOf(CENTS)}\n${CENTS}`] },
+    [1],
+  ],
   ['older code', { ran: [TABLE, CENTS], list: [TABLE] }, []],
   ['a late merge', { ran: [TABLE, CENTS], list: [TABLE, INDEX, CENTS], isLegacy: true }, [1]],
   ['the same text again', { ran: [TABLE, CENTS], list: [TABLE, CENTS, CENTS] }, [2]],

@@ -25,9 +25,9 @@ export function migratedInMemory(
   }
 }
 
-/** The order of a table's columns does not count, since statements name them. */
+/** The order of a table's columns counts, since `INSERT … SELECT *` relies on it. */
 const SCHEMA = `SELECT type, name, iif(type = 'table', NULL, sql) FROM sqlite_schema
-  UNION SELECT t.name, c.name, json_array(c.type, c."notnull", c.dflt_value, c.pk)
+  UNION SELECT t.name, c.name, json_array(c.cid, c.type, c."notnull", c.dflt_value, c.pk)
     FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table' ORDER BY 1, 2`;
 
 /** See `TenantCode`. */

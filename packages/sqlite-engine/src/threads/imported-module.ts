@@ -1,6 +1,6 @@
 // How a thread gets the functions of the program.
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import * as modules from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { invalidConfig } from '@flotilla/errors/internal';
@@ -30,28 +30,38 @@ interface Imported {
   readonly digest: string | undefined;
 }
 
-/** @throws {FlotillaError} InvalidConfig */
-export async function importModule(module: string | undefined): Promise<Imported> {
+/**
+ * @param startedAtMs When the member started, in ms since 1970
+ * @throws {FlotillaError} InvalidConfig
+ */
+export async function importModule(module: string | undefined, startedAtMs: number): Promise<Imported> {
   if (module === undefined) return { functions: { commands: {}, queries: {} }, digest: '' };
   const urls = new Set([module]);
-  let hooks: { deregister(): void } | undefined;
+  let isImported = false;
   try {
     await registerTsx(module);
-    hooks = (modules as Hooks).registerHooks?.({
+    const hooks = (modules as Hooks).registerHooks?.({
       resolve(specifier, context, next) {
         const resolved = next(specifier, context);
+        if (isImported && !urls.has(resolved.url)) checkUnchanged(resolved.url, startedAtMs);
         urls.add(resolved.url);
         return resolved;
       },
     });
     const exported = (await import(module)) as Exports;
+    isImported = true;
     const { commands = {}, queries = {} } = exported.commands === undefined ? (exported.default ?? {}) : exported;
     return { functions: { commands, queries }, digest: hooks && digestOf(urls) };
   } catch (cause) {
     throw invalidConfig('module', `a thread cannot import ${module}: ${(cause as Error).message}`);
-  } finally {
-    hooks?.deregister();
   }
+}
+
+/** A function may call `require` long after the start. @throws {FlotillaError} InvalidConfig */
+function checkUnchanged(url: string, sinceMs: number): void {
+  const path = readablePathOf(url);
+  if (path !== undefined && statSync(path).ctimeMs > sinceMs)
+    throw invalidConfig('module', `${path} has changed since this member started. Import it at the top of its file`);
 }
 
 /** Other loaders come with the flags of the program. This one leaves it to each thread to ask for it. */
@@ -70,11 +80,18 @@ function digestOf(urls: ReadonlySet<string>): string {
   return hash.digest('hex');
 }
 
-/** Empty for what is not a file, or may not be read. Those are packages in Deno's cache, whose paths have a version. */
 function contentOf(url: string): Uint8Array | string {
-  if (!url.startsWith('file:')) return '';
+  const path = readablePathOf(url);
+  return path === undefined ? '' : readFileSync(path);
+}
+
+/**
+ * Undefined for what is not a file, or may not be read. Those are packages in Deno's cache, whose paths have a version.
+ */
+function readablePathOf(url: string): string | undefined {
+  if (!url.startsWith('file:')) return undefined;
   const path = fileURLToPath(url);
   const { Deno } = globalThis as { Deno?: { permissions: { querySync(permission: object): { state: string } } } };
   const mayRead = (Deno?.permissions.querySync({ name: 'read', path }).state ?? 'granted') === 'granted';
-  return mayRead && existsSync(path) ? readFileSync(path) : '';
+  return mayRead && existsSync(path) ? path : undefined;
 }

@@ -16,7 +16,7 @@ const answer = (given: Answer, chunk?: Chunk): void =>
 const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaError(error)) });
 
 async function serve(settings: ThreadSettings): Promise<void> {
-  const { functions, digest } = await importModule(settings.module);
+  const { functions, digest } = await importModule(settings.module, settings.startedAtMs);
   const engine = new TenantEngine(settings, functions, systemRuntime);
   const { shared } = settings;
   const beginCall = (index: number): (() => boolean) => {

@@ -6,6 +6,8 @@ import type { EngineSettings } from '../running/tenant-engine.js';
 export interface ThreadSettings extends EngineSettings {
   /** Without one, it only loads files. */
   readonly module: string | undefined;
+  /** When its member started, in ms since 1970. */
+  readonly startedAtMs: number;
   /** Shared memory, since a thread reads no message during a run. See `SHARED`. */
   readonly shared: Int32Array;
 }

@@ -19,6 +19,8 @@ const LONG_MS = 2_000;
 /** After a thread has failed to start, no other is tried for this long (ms). */
 const RETRY_MS = 10_000;
 
+type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs'>;
+
 /** A run for the pool. */
 export interface PoolJob {
   readonly question: Question;
@@ -55,7 +57,7 @@ interface Waiting extends PromiseWithResolvers<Slot> {
  */
 export class ThreadPool {
   readonly #source: string;
-  readonly #settings: Omit<ThreadSettings, 'shared'>;
+  readonly #settings: PoolSettings;
   readonly #counts: ThreadCounts;
   readonly #slots = new Set<Slot>();
   /** By name. The name that has waited longest comes first. */
@@ -63,6 +65,7 @@ export class ThreadPool {
   /** The names whose last run was slow. */
   readonly #slow = new Set<string>();
   readonly #held = new HeldChanges(() => this.#assign());
+  readonly #startedAtMs = systemRuntime.wallClock() + 1;
   #timer: Timer | undefined;
   #started = 0;
   /** That of the first thread. */
@@ -71,7 +74,7 @@ export class ThreadPool {
   #hasStarted = false;
   #isStopped = false;
 
-  constructor(source: string, settings: Omit<ThreadSettings, 'shared'>, counts: ThreadCounts) {
+  constructor(source: string, settings: PoolSettings, counts: ThreadCounts) {
     this.#source = source;
     this.#settings = settings;
     this.#counts = counts;
@@ -156,7 +159,7 @@ export class ThreadPool {
   async #startThread(): Promise<Names> {
     const number = this.#started++;
     const scratch = `${this.#settings.scratch}thread-${number}-`;
-    const thread = new TenantThread(this.#source, { ...this.#settings, scratch });
+    const thread = new TenantThread(this.#source, { ...this.#settings, scratch, startedAtMs: this.#startedAtMs });
     const slot: Slot = { thread, path: undefined, isStarting: true, job: undefined, since: 0, interrupted: undefined };
     this.#slots.add(slot);
     try {

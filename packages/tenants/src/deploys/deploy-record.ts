@@ -1,8 +1,7 @@
 // What a cluster remembers of its deploys. Tenants are migrated at their next use, so their own histories cannot tell
 // a migration that was taken back from one that was edited.
-import { invalidConfig } from '@flotilla/errors/internal';
-import { compareHistory, conflictText, type MigrationIdentity } from './migration-identity.js';
-import type { MigrationScript, Release } from './release.js';
+import { compareHistory, type MigrationIdentity } from './migration-identity.js';
+import type { Release } from './release.js';
 
 /** So many earlier releases are remembered. */
 const RELEASES_MAX = 32;
@@ -14,8 +13,8 @@ export interface DeployRecord {
   readonly release: number;
   readonly schema: number;
   readonly migrations: readonly MigrationIdentity[];
-  /** The migrations of earlier deploys that it lacks. */
-  readonly reverted: readonly MigrationIdentity[];
+  /** The migrations of earlier deploys that it lacks, each with the index that it had in its list. */
+  readonly reverted: readonly (MigrationIdentity & { readonly position?: number })[];
   /** The schemas of earlier releases that have all its migrations. */
   readonly covering: readonly number[];
   /** The last releases, each with the number of its first deploy. */
@@ -31,38 +30,6 @@ export function hasNewMigrations(record: DeployRecord | undefined, { schema, mig
   return schema !== record.schema && migrations.some(({ id }) => known.get(id)?.pop() === undefined);
 }
 
-/**
- * Compares a release with the last deploy. One deploy may add migrations or take some back, but not both: that is also
- * what an edit, a squash and the wrong branch look like.
- *
- * @param differsInOrder Whether the migrations give another schema in this order than in their own
- * @throws {FlotillaError} InvalidConfig
- */
-export function checkAgainst(
-  record: DeployRecord,
-  { migrations }: Release,
-  differsInOrder: (order: readonly number[]) => boolean,
-): void {
-  const reverted = record.reverted.map(({ id }) => id);
-  const { pending, done, unknown, conflict } = compareHistory(
-    [...record.migrations, ...record.reverted],
-    migrations,
-    reverted,
-  );
-  const labelOf = (at: number): string => (migrations[at] as MigrationScript).label;
-  if (conflict !== undefined) throw invalidConfig(labelOf(conflict.at), conflictText(conflict.ran));
-  const [first] = pending;
-  if (first === undefined) return;
-  const excused = new Set([...reverted, ...migrations.flatMap(({ reverts }) => reverts)]);
-  const missing = unknown.find(({ id }) => !excused.has(id));
-  if (missing !== undefined) throw invalidConfig(labelOf(first), conflictText(missing));
-  if (done.some((at) => at > first) && differsInOrder([...done.toSorted((a, b) => a - b), ...pending]))
-    throw invalidConfig(
-      labelOf(first),
-      'stands before a migration that has run already, so old tenants would run them in another order than new ones, and get another schema. Move it to the end',
-    );
-}
-
 /** The number of a release's first deploy, if the record still has it. */
 export function firstDeployOf(record: DeployRecord | undefined, release: Release): number | undefined {
   return record?.firstDeploys.find(([id]) => id === release.id)?.[1];
@@ -75,7 +42,10 @@ export function withDeploy(
   { member, members }: { readonly member: number; readonly members: readonly number[] },
 ): DeployRecord {
   const deploy = record?.release === release.id ? record.deploy : (record?.deploy ?? 0) + 1;
-  const earlier = [...(record?.migrations ?? []), ...(record?.reverted ?? [])];
+  const earlier = [
+    ...(record?.migrations ?? []).map((each, position) => ({ ...each, position })),
+    ...(record?.reverted ?? []),
+  ];
   const isSame = record?.schema === release.schema;
   const covering =
     record === undefined || hasNewMigrations(record, release)

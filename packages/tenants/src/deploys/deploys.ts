@@ -16,11 +16,13 @@ import { NewerArguments, SeenArguments } from './newer-arguments.js';
 import { type ClientSource, ReleaseCheck, type ReleaseState } from './release-check.js';
 import { type DeployedRelease, isNewer, type MigrationList, type Release, RELEASE_IDS_FROM } from './release.js';
 
-/** A release that is newer than this member's. */
+/** A release that may have what this member's lacks. */
 export interface NewerRelease {
   readonly release: DeployedRelease;
   readonly args: NewerArguments;
-  /** The members that have it, or a still newer one. */
+  /** Its migrations, unless this member has them all. */
+  readonly given: MigrationList | undefined;
+  /** The members that have it, or a still newer one. Empty if this member's release ranks higher all the same. */
   readonly members: readonly number[];
 }
 
@@ -173,11 +175,17 @@ export class Deploys {
     const [own, others] = [this.#accepted, this.#others.all];
     const newer = new Map<number, NewerRelease>();
     for (const [, release] of others) {
-      if (own === undefined || newer.has(release.id) || !isNewer(release, own)) continue;
-      const members = others.flatMap(([id, each]) => (each.id === release.id || isNewer(each, release) ? [id] : []));
-      newer.set(release.id, { release, members, args: new NewerArguments(own, release, this.seenArguments) });
+      if (own === undefined || release.id === own.id || newer.has(release.id)) continue;
+      const given = includesAll(own.migrations, release.migrations) ? undefined : release;
+      const isAhead = isNewer(release, own);
+      // When a deploy takes a migration back and adds code, each of the two releases has what the other lacks.
+      const isBeside = given !== undefined || (release.firstDeploy > own.firstDeploy && release.schema !== own.schema);
+      if (!isAhead && !isBeside) continue;
+      const holders = isAhead ? others.filter(([, each]) => each.id === release.id || isNewer(each, release)) : [];
+      const args = new NewerArguments(own, release, this.seenArguments);
+      newer.set(release.id, { release, given, members: holders.map(([id]) => id), args });
     }
-    const all = [...newer.values()];
+    const all = [...newer.values()].filter(({ members }) => members.length > 0);
     return (this.#view = {
       ids: new Set([this.own.id, ...others.map(([, { id }]) => id)]),
       newer,

@@ -127,10 +127,13 @@ class Pairs {
       for (const each of [id, ...otherIds]) rowsById.set(each, [...(rowsById.get(each) ?? []), row]);
     for (const needsName of [true, false]) {
       for (const at of this.pending()) {
-        const { id, otherIds, name } = this.#list[at] as MigrationIdentity;
+        const { id, otherIds, name, reverts } = this.#list[at] as MigrationIdentity;
+        // A migration that names itself as reverted runs once more.
+        const counts = (ran: MigrationIdentity | undefined): boolean =>
+          (!needsName || ran?.name === name) && (!reverts.includes(id) || ran?.reverts.includes(id) === true);
         const row = [id, ...otherIds]
           .flatMap((each) => rowsById.get(each) ?? [])
-          .find((each) => this.#indexes[each] === -1 && (!needsName || this.#history[each]?.name === name));
+          .find((each) => this.#indexes[each] === -1 && counts(this.#history[each]));
         if (row !== undefined) this.pair(row, at);
       }
     }

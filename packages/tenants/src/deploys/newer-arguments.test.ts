@@ -56,3 +56,23 @@ test('a table that takes the place of another may have new columns', () => {
   const rebuilt = new NewerArguments(older, releaseOf(sql, { save: [1, 'values(row)'] }), seen);
   expect(rebuilt.obstacleTo(callOf('save', [{ phone: '555' }]))).toBeDefined();
 });
+
+test('a column is new although another table has its name, except for the functions of that table', () => {
+  const tables = `${TABLE}; CREATE TABLE "staff" (id INT CHECK (id IN (1, 2)), \`phone\` TEXT)`;
+  const functions = { arrive: [1, 'insert(guests)'], hire: [1, 'insert(staff)'], save: [1, 'row'] } as const;
+  const [before, after] = [tables, `${tables}; ALTER TABLE guests ADD COLUMN phone TEXT`].map((sql) =>
+    releaseOf(sql, functions as never),
+  );
+  const added = new NewerArguments(before!, after!, seen);
+  const canRun = (name: string): boolean => added.obstacleTo(callOf(name, [{ phone: '555', text: '' }])) === undefined;
+  expect(Object.keys(functions).filter(canRun)).toEqual(['hire']);
+});
+
+test.for<[string, boolean]>([
+  ['CREATE INDEX by_name ON guests (name)', true],
+  ['ALTER TABLE guests ADD phone', false],
+])('a wrapped function that has had no call can run beside %s: %s', ([sql, canRun]) => {
+  const newer = { ...releaseOf(`${TABLE}; ${sql}`, { wrapped: [ANY_PARAMETERS, 'args'] }), schema: 2 };
+  const unseen = new NewerArguments(older, newer, new SeenArguments(older));
+  expect(unseen.obstacleTo(callOf('wrapped', ['Ada'])) === undefined).toBe(canRun);
+});

@@ -6,7 +6,8 @@ import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
 import type { TenantMember } from '../tenant-member.js';
-import { checkAgainst, type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
+import { type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
+import { checkAgainst } from './deploy-rules.js';
 import { sampleOf, someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
 

@@ -26,3 +26,19 @@ test.for<[string, string, number]>([
   const [one, other] = lastTwoOf(deploys.split(' ').map((each) => each.split(':').map(Number) as [number, number]));
   expect([isNewer(one!, other!), isNewer(other!, one!)]).toEqual([one!.id === newer, other!.id === newer]);
 });
+
+test.for<[string, string[], boolean]>([
+  ['nothing', [], false],
+  ['a property', ['phone'], true],
+])('a new release that takes a migration back and adds %s is newer: %j, %s', ([, words, isAhead]) => {
+  const [before, after] = lastTwoOf([
+    [1, 1],
+    [2, 1],
+  ]);
+  const index = { id: 'a', otherIds: [], name: '', reverts: [], schemaChanges: [], tables: [] } as never;
+  const [one, other] = [
+    { ...before!, migrations: [index] },
+    { ...after!, functions: [{ name: 'add', parameters: 1, words }] },
+  ];
+  expect([isNewer(other, one), isNewer(one, other)]).toEqual([isAhead, !isAhead]);
+});

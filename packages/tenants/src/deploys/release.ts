@@ -78,8 +78,12 @@ export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<DeployedRelease>(
 export function isNewer(one: DeployedRelease, other: DeployedRelease): boolean {
   if (one.id === other.id) return false;
   const hasAll = includesAll(one.migrations, other.migrations);
-  if (hasAll !== includesAll(other.migrations, one.migrations)) return hasAll;
   const isLater = one.firstDeploy > other.firstDeploy;
+  if (hasAll !== includesAll(other.migrations, one.migrations)) {
+    // A new release may take a migration back, and add to the code.
+    const [more, fewer] = hasAll ? [one, other] : [other, one];
+    return hasAll !== (hasAll !== isLater && hasMoreCode(fewer, more) && !hasMoreCode(more, fewer));
+  }
   if (isLater === one.deploy > other.deploy) return isLater;
   // The team is going back. The later code stays newer, unless it has only taken functions or arguments away.
   const [later, earlier] = isLater ? [one, other] : [other, one];
@@ -90,6 +94,14 @@ export function isNewer(one: DeployedRelease, other: DeployedRelease): boolean {
 function takesMore({ functions }: Release, other: Release): boolean {
   const known = new Map(other.functions.map(({ name, parameters }) => [name, parameters]));
   return functions.some(({ name, parameters }) => parameters > (known.get(name) ?? -1));
+}
+
+/** The same, or a name that the other's function lacks. */
+function hasMoreCode(one: Release, other: Release): boolean {
+  const known = new Map(other.functions.map(({ name, words }) => [name, words]));
+  const hasNewWord = ({ name, words }: FunctionOutline): boolean =>
+    words.some((word) => !known.get(name)?.includes(word));
+  return takesMore(one, other) || one.functions.some(hasNewWord);
 }
 
 /** The names in a text of JavaScript or SQL, so that `phoneNumber` and `phone_number` are equal. */

@@ -19,8 +19,8 @@ import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import { askMember } from './send-calls.js';
 
-/** The pause between two looks at an index that is being built (ms). */
-const POLL_MS = 100;
+/** The pause between two looks at an index that is being built is this share of the wait so far, within bounds (ms). */
+const POLL = { share: 1 / 4, leastMs: 100, mostMs: 5_000 };
 
 /** An index in the code of the caller. */
 export interface OwnIndex {
@@ -49,13 +49,20 @@ export class BuiltIndex {
   readonly #machine: string;
   readonly #index: string;
   readonly #options: InstanceOptions;
+  readonly #awaitsBuild: boolean;
   readonly #own: OwnIndex | undefined;
 
-  constructor(parts: IndexParts, machine: string, index: string, options: InstanceOptions) {
+  constructor(
+    parts: IndexParts,
+    machine: string,
+    index: string,
+    { options, awaitsBuild = false }: { readonly options: InstanceOptions; readonly awaitsBuild?: boolean },
+  ) {
     this.#parts = parts;
     this.#machine = machine;
     this.#index = index;
     this.#options = options;
+    this.#awaitsBuild = awaitsBuild;
     this.#own = parts.caller.ownIndex?.(index);
   }
 
@@ -64,7 +71,8 @@ export class BuiltIndex {
     const { parts, places: known } = this.#parts;
     const { runtime, settings } = parts;
     const { signal, timeoutMs = settings.requestTimeoutMs } = this.#options;
-    for (const deadline = runtime.now() + timeoutMs; ;) {
+    const begun = runtime.now();
+    for (const deadline = this.#awaitsBuild ? Infinity : begun + timeoutMs; ;) {
       const expected = known.get(this.#index);
       const [answer, counted] = await Promise.all([this.#ask(0, 'stale'), expected && this.#marksIn(expected, true)]);
       const places = this.#placesOf(answer);
@@ -75,7 +83,8 @@ export class BuiltIndex {
         return { ...place, revisions: marks.revisions, hasListings: answer.hasEditions === true };
       }
       if (runtime.now() >= deadline) throw await this.#notBuilt(answer);
-      await delay(runtime, POLL_MS, signal).catch((reason: unknown) =>
+      const pauseMs = Math.min(POLL.mostMs, POLL.share * (runtime.now() - begun), deadline - runtime.now());
+      await delay(runtime, Math.ceil(Math.max(POLL.leastMs, pauseMs)), signal).catch((reason: unknown) =>
         Promise.reject(callAborted('find', reason, 'definite')),
       );
     }

@@ -23,6 +23,8 @@ interface Owner {
 interface Followed {
   readonly end: AbortController;
   item?: object;
+  /** The search no longer finds the instance. */
+  isLost?: boolean;
 }
 
 /** Follows the states or queries of the instances on one page of a search. */
@@ -47,17 +49,21 @@ export class FollowedDetails {
     const wanted = new Set(page.map(({ headKey }) => headKey));
     for (const [headKey, { end }] of this.#all) if (!wanted.has(headKey) && this.#all.delete(headKey)) end.abort(DONE);
     for (const found of page) {
-      if (this.#all.has(found.headKey)) continue;
+      const known = this.#all.get(found.headKey);
+      if (known !== undefined && known.isLost !== true) continue;
       const followed = { end: linkedAbort(this.#owner.signal) };
       this.#all.set(found.headKey, followed);
       void this.#follow(found, followed);
     }
   }
 
-  /** Undefined while one is missing. An item stays the same object until its instance changes. */
+  /**
+   * Those of the instances that are still found; undefined while one has not answered. An item stays the same object
+   * until its instance changes.
+   */
   itemsOf(page: readonly Found[]): object[] | undefined {
-    const items = page.flatMap(({ headKey }) => this.#all.get(headKey)?.item ?? []);
-    return items.length === page.length ? items : undefined;
+    const all = page.map(({ headKey }) => this.#all.get(headKey) as Followed).filter(({ isLost }) => isLost !== true);
+    return all.every(({ item }) => item !== undefined) ? all.map(({ item }) => item as object) : undefined;
   }
 
   async #follow(found: Found, followed: Followed): Promise<void> {
@@ -68,7 +74,7 @@ export class FollowedDetails {
         this.#owner.changed();
       }
       if (signal.aborted) return;
-      this.#all.delete(found.headKey);
+      followed.isLost = true;
       this.#owner.lost();
     } catch (error) {
       if (!signal.aborted) this.#owner.failed(error);

@@ -9,6 +9,7 @@ import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { exceedsWatches, failureKind, limitWaitMs } from '../request/retry-rules.js';
+import { WatchRefusals } from '../watch/watch-refusals.js';
 import type { CallerParts } from './caller-parts.js';
 import type { InstanceOptions } from './instances-api.js';
 import { mayAskAgain, sendCalls } from './send-calls.js';
@@ -59,6 +60,7 @@ export async function* followQuery(
     wasConnected = isConnected;
   };
   onAbort(signal, () => report(false));
+  const refusals = new WatchRefusals(runtime);
   let seen: string | undefined;
   let last: Uint8Array | undefined;
   try {
@@ -71,7 +73,7 @@ export async function* followQuery(
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
         // A follower that resumes may still be counted on its former connection, so only a new one is one too many.
-        if (last === undefined && exceedsWatches(error)) throw error;
+        if ((last === undefined && exceedsWatches(error)) || refusals.isFinal(error)) throw error;
         // After a lost poll, a question that does not wait finds out whether the failure lasts.
         if (seen === undefined && !mayAskAgain(error)) throw error;
         if (failureKind(error) !== 'busy') report(false);
@@ -81,7 +83,10 @@ export async function* followQuery(
         continue;
       }
       if (signal.aborted || answer === undefined) break;
-      if (seen !== undefined) failures = 0;
+      if (seen !== undefined) {
+        failures = 0;
+        refusals.reset();
+      }
       const { outcome } = answer;
       seen = answer.seen;
       report(true);

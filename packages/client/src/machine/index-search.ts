@@ -18,7 +18,7 @@ import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { Found, KeyScan, KeySource, Proof } from './key-source.js';
 import { instanceAt } from './listed-keys.js';
-import type { ListingCursor, Moment } from './listing-cursor.js';
+import type { ListingCursor, Moment, Order } from './listing-cursor.js';
 
 /** What `find` was asked for. */
 export interface SearchOrder {
@@ -27,6 +27,8 @@ export interface SearchOrder {
   /** The entries, in the main place of the index. Positions are keys of that place too. */
   readonly range: Listing['within'];
   readonly options: InstanceOptions;
+  /** It waits for a build of the index however long that takes. */
+  readonly awaitsBuild?: boolean;
 }
 
 /**
@@ -43,7 +45,7 @@ export class IndexSearch implements KeySource {
   constructor(parts: IndexParts, order: SearchOrder) {
     this.#parts = parts.parts;
     this.#order = order;
-    this.index = new BuiltIndex(parts, order.machine, order.index, order.options);
+    this.index = new BuiltIndex(parts, order.machine, order.index, order);
   }
 
   /** That of the last read. */
@@ -55,6 +57,14 @@ export class IndexSearch implements KeySource {
   get within(): Listing['within'] {
     const { key, end } = this.#order.range;
     return { key: this.#inPlace(key), end: this.#inPlace(end) };
+  }
+
+  /** Those after one position, and up to another. An undefined one stands for that end of the search. */
+  between(after: Uint8Array | undefined, through: Uint8Array | undefined, order: Order): Listing['within'] {
+    const [{ key, end }, from, to] = [this.within, after && this.#inPlace(after), through && this.#inPlace(through)];
+    return order === 'ascend'
+      ? { key: from ? keyAfter(from) : key, end: to ? keyAfter(to) : end }
+      : { key: to ?? key, end: from ?? end };
   }
 
   async *found({ cursor, skipsLate = false, ...scan }: KeyScan): AsyncGenerator<Found, void, undefined> {

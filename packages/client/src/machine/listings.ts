@@ -4,7 +4,8 @@ import { entriesRange, type IndexBounds, instancesPrefix } from '@flotilla/proto
 import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type { FollowingParts } from './followed-details.js';
-import { type FollowedOrder, followSearch } from './followed-search.js';
+import { followSearch } from './followed-search.js';
+import type { FollowedOrder } from './search-round.js';
 import { IndexSearch } from './index-search.js';
 import { InstancePages, type ListingOptions, type ListingParts, orderOf, pageLimitOf } from './instance-pages.js';
 import type { InstanceOptions } from './instances-api.js';

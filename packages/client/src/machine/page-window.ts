@@ -10,38 +10,31 @@ export interface EntryChange {
   readonly isPut: boolean;
 }
 
-/** Tells which changes of a search's entries alter one page of it. */
+/** Tells which changes alter a page of a search, among those from its start to a few entries behind it. */
 export class PageWindow {
   readonly #order: Order;
-  readonly #start: string | undefined;
   /** The last entry of the page, if there are more. */
   readonly #last: string | undefined;
   /** While one of these entries exists, the page has a cursor. */
   readonly #behind: Set<string>;
 
-  /** @param start The position after which the page begins */
-  constructor(
-    order: Order,
-    start: Uint8Array | undefined,
-    last: Uint8Array | undefined,
-    behind: readonly Uint8Array[],
-  ) {
+  constructor(order: Order, last: Uint8Array | undefined, behind: readonly Uint8Array[]) {
     this.#order = order;
-    this.#start = start && toOneByteString(start);
-    this.#last = last !== undefined && behind.length > 0 ? toOneByteString(last) : undefined;
+    this.#last = last && toOneByteString(last);
     this.#behind = new Set(behind.map((position) => toOneByteString(position)));
   }
 
-  /** Takes some changes, in their order. Returns whether the page must be read again. */
-  isAlteredBy(changes: Iterable<EntryChange>): boolean {
+  /**
+   * Takes some changes, in their order. Returns what they alter: the page, perhaps its cursor, or only what is behind.
+   */
+  take(changes: Iterable<EntryChange>): 'page' | 'cursor' | 'behind' {
     for (const { position, isPut } of changes) {
       const key = toOneByteString(position);
-      if (this.#start !== undefined && !this.#isAfter(key, this.#start)) continue;
-      if (this.#last === undefined || !this.#isAfter(key, this.#last)) return true;
+      if (this.#last === undefined || !this.#isAfter(key, this.#last)) return 'page';
       if (!isPut) this.#behind.delete(key);
       else if (this.#behind.size < BEHIND_MAX) this.#behind.add(key);
     }
-    return this.#last !== undefined && this.#behind.size === 0;
+    return this.#behind.size === 0 ? 'cursor' : 'behind';
   }
 
   #isAfter(key: string, other: string): boolean {

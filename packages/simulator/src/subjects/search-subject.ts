@@ -6,6 +6,7 @@ import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import { kvApplicationWith } from '../world/application.js';
+import { BusyFollower, POST, SLOW_LINK_MS } from './busy-follower.js';
 import { kvSubject } from './kv-subject.js';
 import { BROKEN_INDEX, CUSTOMERS, DEPLOYS, machineWith } from './search-deploys.js';
 import { SearchModel } from './search-model.js';
@@ -17,6 +18,8 @@ const ORDERS_PER_WRITER = 12;
 /** How long one deploy is the current one (virtual ms). A member gets it whenever a fault restarts that member. */
 const DEPLOY_MS = 7_000;
 const PROBE_TIMEOUT_MS = 60_000;
+/** The client with a slow link. */
+const PAGE = 'page';
 const INDEXES = ['byCustomer', 'added'];
 
 /** Orders with indexes, which clients change and search while deploys add, break, change and remove an index. */
@@ -28,7 +31,7 @@ export function searchSubject(counts: SearchCounts = { answered: 0, refused: 0, 
     raisesLevelAtOnce: true,
     application: {
       open(life) {
-        const machines = machinesByName({ machine: editions[deploy.current()] });
+        const machines = machinesByName({ machines: { default: editions[deploy.current()], post: POST } });
         return kvApplicationWith(() => storesOfMachines(machines).groups).open(life);
       },
     },
@@ -47,6 +50,7 @@ class SearchWorkload implements Workload {
   readonly #searchers: Searcher[] = [];
   readonly #ended = new AbortController();
   readonly #loops: Promise<void>[] = [];
+  #busy: BusyFollower | undefined;
   #isStopped = false;
   #failure: Error | undefined;
 
@@ -62,20 +66,11 @@ class SearchWorkload implements Workload {
 
   async start(): Promise<void> {
     const { cluster, plan, prng } = this.#context;
-    const { world, network, endpoints, director } = cluster;
+    const { director } = cluster;
     const begunAt = director.now();
     this.#deploy.current = () => Math.ceil((director.now() - begunAt) / DEPLOY_MS) % DEPLOYS.length;
     for (let number = 1; number <= plan.clients; number++) {
-      const runtime = world.createRuntime();
-      const transports = [network.transport(`client${number}`, { runtime })];
-      const client = await FlotillaClient.connect({
-        endpoints,
-        transports,
-        runtime,
-        connectTimeoutMs: PROBE_TIMEOUT_MS,
-      });
-      const orders = client.machine<AnyMachine>();
-      this.#clients.push(client);
+      const orders = (await this.#connect(`client${number}`)).machine<AnyMachine>();
       this.#repeat(prng.fork(`writer ${number}`), 1, (own) =>
         this.#write(orders, `${number}-${own.integer(0, ORDERS_PER_WRITER)}`, own),
       );
@@ -95,6 +90,28 @@ class SearchWorkload implements Workload {
         );
         following.catch((error: unknown) => void (this.#failure ??= error as Error));
       }
+    }
+    const busy = (this.#busy = new BusyFollower(director, await this.#connect(PAGE)));
+    this.#slowDownPage();
+    for (const running of [busy.write(this.#clients[0] as FlotillaClient, this.#ended.signal), busy.follow()])
+      running.catch((error: unknown) => void (this.#failure ??= error as Error));
+  }
+
+  async #connect(name: string): Promise<FlotillaClient> {
+    const { world, network, endpoints } = this.#context.cluster;
+    const runtime = world.createRuntime();
+    const transports = [network.transport(name, { runtime })];
+    const client = await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs: PROBE_TIMEOUT_MS });
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** The end of a fault may undo it. */
+  #slowDownPage(): void {
+    const { network, nodes } = this.#context.cluster;
+    for (const node of nodes.keys()) {
+      network.setLatency(SLOW_LINK_MS, PAGE, node);
+      network.setLatency(SLOW_LINK_MS, node, PAGE);
     }
   }
 
@@ -150,6 +167,8 @@ class SearchWorkload implements Workload {
         await until(`a followed search in ${index} stays behind`, () => searcher.isFollowerCurrent(index));
       }
     }
+    this.#slowDownPage();
+    await this.#busy?.checkFreshness();
   }
 
   check(): void {

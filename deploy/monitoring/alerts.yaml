@@ -37,7 +37,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The machines of {{ $labels.job }} have the problem {{ $labels.kind }}'
-          description: Timers wait, or a deploy has not reached all members. "flotilla status" names the machine and the reason.
+          description: Timers or effects wait, failed work needs a retry or a drop, or a deploy has not reached all members. "flotilla status" names the machine and the reason.
       - alert: FlotillaNodeNotReady
         expr: flotilla_node_lifecycle{phase="ready"} == 0
         for: 5m

@@ -58,7 +58,7 @@ export { type MemberServices, type ProposalHold, servicesOf } from './control-pl
 export { regainLeadership } from './control-plane/regain-leadership.js';
 export { ChunkReader } from './host/async/chunk-reader.js';
 export { encodeJointEnvelope } from './host/session/joint-envelope.js';
-export { okResult } from './host/session/session-result.js';
+export { decodeSessionResult, okResult } from './host/session/session-result.js';
 export type { RunningAhead } from './host/running-ahead.js';
 export { resultKnownTo } from './host/session/session-state-machine.js';
 export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';

@@ -244,7 +244,7 @@ test('at a full quota, effects and messages drain, and results and messages that
   await expect.poll(async () => (await relays.show('a'))?.state.text.length, { timeout: 60_000 }).toBe(3_000);
 });
 
-test('a full quota evicts a backlog of failed work, but leaves the last items to be retried', async () => {
+test('at a full quota, failed work stays, and can be dropped', async () => {
   using _ = vi.spyOn(console, 'error').mockReturnValue();
   const shop = defineMachine({
     initial: () => ({}),
@@ -275,7 +275,9 @@ test('a full quota evicts a backlog of failed work, but leaves the last items to
     await expect.poll(failed, { timeout: 60_000 }).toContain(key);
   }
   await Promise.allSettled([member.machine('jar').of('ballast').fill(1_200_000)]);
-  await expect.poll(failed, { timeout: 60_000 }).toEqual(['small']);
+  expect(await failed()).toEqual(['large', 'small']);
+  for await (const { key, id } of shops.listWork()) await shops.dropWork(key, id);
+  expect(await failed()).toEqual([]);
 });
 
 test('the quota of visitors stops their commands that add data, and no others', async () => {

@@ -11,6 +11,8 @@ export const LEVEL_3_COMMAND_VERSION = 3;
 export const LEVEL_4_COMMAND_VERSION = 4;
 /** Version of commands that need cluster level 8. */
 export const LEVEL_8_COMMAND_VERSION = 8;
+/** Version of commands that need cluster level 9. */
+export const LEVEL_9_COMMAND_VERSION = 9;
 
 /** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */
 export const FULL_QUOTA_TAG = 68;

@@ -71,6 +71,11 @@ export function buildsPrefix(machine: string): string {
   return `${INDEX_ROOT}builds/${machine}/`;
 }
 
+/** Begins the keys that say in which vShards an import has written what no leader has indexed yet. */
+export function importNotesPrefix(machine?: string): string {
+  return `${INDEX_ROOT}imported/${machine === undefined ? '' : `${machine}/`}`;
+}
+
 /** The key below one of these prefixes that lies in a vShard. */
 export function keyInVshard(prefix: string, vshard: number): string {
   return `${prefix}{${tagOfVshard(vshard)}}.`;

@@ -218,6 +218,7 @@ export type { Listing } from './operation.js';
 export {
   areOfOneEdition,
   buildsPrefix,
+  importNotesPrefix,
   builtPrefix,
   ENTRIES_SUFFIX,
   entriesPrefix,

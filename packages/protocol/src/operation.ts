@@ -89,6 +89,8 @@ export interface PutOperation extends Expiry {
   readonly lease: number;
   /** Set by the leader from cluster level 8: the key belongs to a typed machine, whose indexes must follow it. */
   readonly isOfMachine?: boolean;
+  /** Set with it from cluster level 9: searches go on while the leader indexes the instance. */
+  readonly keepsMarks?: boolean;
   /** Also returns the previous pair. */
   readonly prevKv: boolean;
   /** Keeps the present value, which must exist; `value` must be empty. */

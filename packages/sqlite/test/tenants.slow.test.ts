@@ -265,11 +265,23 @@ test('an erasure leaves no deleted row in any file, also an open one, and after 
     await members[0]!.of(key, PATIENT).run('DELETE FROM notes WHERE id % 2');
     expect(await members[0]!.of(key).read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   }
+  for (const [kind, options] of ['', ", content=''", ', content=notes, content_rowid=id'].entries()) {
+    const [tenant, row] = [members[0]!.of(`words-${kind}`), "1, 'a secretword'"];
+    await tenant.run(`CREATE VIRTUAL TABLE "my words" USING fts5(text${options})`);
+    await tenant.run(`INSERT INTO "my words" (rowid, text) VALUES (${row}), (2, 'kept')`);
+    await tenant.run(
+      kind === 0
+        ? 'DELETE FROM "my words" WHERE rowid = 1'
+        : `INSERT INTO "my words" ("my words", rowid, text) VALUES ('delete', ${row})`,
+    );
+  }
   expect(await client.admin.erase()).toEqual({ missed: [] });
+  for (const kind of [0, 1, 2])
+    expect(await members[0]!.of(`words-${kind}`).read(`SELECT rowid FROM "my words" ('kept')`)).toHaveLength(1);
   // An open WAL has no name.
   const open = globSync('/proc/self/fd/*').filter((path) => existsSync(path) && readlinkSync(path).startsWith(at('0')));
   const files = [...globSync(at('0/**')), ...open].filter((path) => statSync(path).isFile());
-  expect(files.filter((path) => readFileSync(path).includes(' secret '))).toEqual([]);
+  expect(files.filter((path) => / secret |secretword/.test(readFileSync(path, 'latin1')))).toEqual([]);
 });
 
 test('vacuum gives back the free pages on all members, and loses no command that comes meanwhile', async () => {

@@ -27,6 +27,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { Deploys } from './deploys/deploys.js';
 import type { ClientSource, ReleaseState } from './deploys/release-check.js';
+import { eraseFullText } from './erasure/full-text-erasure.js';
 import { tenantName } from './format/tenant-errors.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
 import { CopySource } from './healing/copy-source.js';
@@ -137,6 +138,10 @@ export class TenantHandler implements CallHandler {
     const group = groupOfKeyspace(keyspace);
     const isOwn = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
     if (kind !== 'call' && kind !== 'compact' && !isOwn) throw keysInTenants();
+  }
+
+  async eraseOnRequest(group: number, signal: AbortSignal): Promise<string | undefined> {
+    return this.#started && (await eraseFullText(this.#started.member, this.#started.parts, group, signal));
   }
 
   /** The WAL of an open tenant has no name, and keeps the rows that its commands have deleted. */

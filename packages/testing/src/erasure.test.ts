@@ -105,8 +105,8 @@ test('a delete up to which a client has compacted leaves after a week too, and t
       await cluster.advance(7 * 24 * HOUR_MS);
       await wait(2 * HOUR_MS);
       await expect(db.get('secret', { revision })).rejects.toMatchObject({ code: 'Compacted' });
-      // One note of the time takes two revisions.
-      expect((await db.put('next', '')).revision).toBe(revision + 3);
+      // A note of the time and one of the deletes take two revisions each.
+      expect((await db.put('next', '')).revision).toBe(revision + 5);
     },
     { nodes: 1, config: RARE_TICKS },
     4 * HOUR_MS,
@@ -352,5 +352,28 @@ test.each(['head', 'part'])('an erasure names an instance with a damaged %s, and
       expect(await secretKeys(db)).toEqual([]);
     },
     { nodes: 1 },
+  ),
+);
+
+test.for(['a week', 'an erasure', 'many writes'])('after %s, a watcher resumes unless it has missed a change', (what) =>
+  withCluster(
+    room,
+    async ({ cluster, wait }) => {
+      const db = cluster.client;
+      const firstKey = async (prefix: string, cursor: string | undefined): Promise<unknown> =>
+        (await firstOf(db.watch({ prefix }, { cursor }).events())).kv.keyText();
+      const [quiet, busy] = [await db.range({ prefix: 'job/' }), await db.range({ prefix: 'lock/' })];
+      await db.put('lock/1', '');
+      await db.delete('lock/1');
+      if (what === 'an erasure') await db.admin.erase();
+      else if (what === 'many writes') for (let at = 0; at < 30; at++) await db.put('big', new Uint8Array(1_000_000));
+      else for (const ms of [0, 8 * 24 * HOUR_MS]) await cluster.advance(ms).then(() => wait(1.5 * HOUR_MS));
+      await cluster.restart('n1');
+      await db.put('job/2', '');
+      expect(await firstKey('job/', quiet.cursor)).toBe('job/2');
+      await expect(firstKey('lock/', busy.cursor)).rejects.toMatchObject({ code: 'Compacted' });
+    },
+    { nodes: 1, config: RARE_TICKS },
+    10 * 24 * HOUR_MS,
   ),
 );

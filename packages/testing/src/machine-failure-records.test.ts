@@ -1,5 +1,4 @@
 import { defineMachine } from '@flotilla/machine';
-import { encodeValue } from '@flotilla/machine-format/internal';
 import { expect, test, vi } from 'vitest';
 import { allOf, withCluster } from '../test/machine-scene.js';
 import type { LocalCluster } from './index.js';
@@ -93,30 +92,33 @@ test('dropWork deletes each kind of record, with its arguments', () =>
     expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toHaveLength(1);
   }));
 
-test('failures expire after 30 days, and those of release 0.7 as long after they are first seen', () =>
-  withRoom(async ({ cluster, wait }) => {
+test('failed work stays and warns, and only that of a removed instance expires, with a printed line', () =>
+  withRoom(async ({ cluster, wait, report }) => {
     const pass = async (days: number): Promise<number[]> => {
       await cluster.advance(days * DAY_MS);
       await wait(2_000);
-      return [await keysWith(cluster, 'secret'), await keysWith(cluster, 'earlier')];
+      return await Promise.all(['kept', 'damaged', 'removed'].map((text) => keysWith(cluster, text)));
     };
-    await cluster.of('a').fail('secret');
-    await cluster.of('b').mend();
-    const old = { id: '1', name: 'broken', args: ['earlier'], createdAtMs: 0, failures: 1 };
-    await cluster.client.put('_machine/{b}/unsuccessful', encodeValue([old]));
+    for (const key of ['kept', 'damaged', 'removed']) await cluster.of(key).fail(key);
     await cluster.idle();
-    expect(await pass(29)).toEqual([3, 1]);
-    expect(await pass(2)).toEqual([0, 1]);
-    expect(await pass(29)).toEqual([0, 0]);
-    expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toHaveLength(2);
+    await cluster.remove('removed');
+    await cluster.client.put('_machine/{damaged}', 'no head');
+    const { id } = (await allOf(cluster.machine().listWork())).at(-1)!;
+    expect(await pass(29)).toEqual([3, 3, 1]);
+    vi.mocked(console.error).mockClear();
+    expect(await pass(2)).toEqual([3, 3, 0]);
+    expect(vi.mocked(console.error).mock.calls.filter((parts) => String(parts).includes(id))).toHaveLength(1);
+    expect(await report()).toMatchObject({ outbox: [{ state: 'failed', items: 2 }] });
   }));
 
-test('a damaged instance does not keep the failures of the others from expiring', () =>
-  withRoom(async ({ cluster, wait }) => {
-    await Promise.all([cluster.of('a').fail('other'), cluster.of('b').fail('secret')]);
+test('an erasure names the failed work of a removed instance, until that is dropped', () =>
+  withRoom(async ({ cluster, report }) => {
+    await cluster.of('a').fail('secret');
     await cluster.idle();
-    await cluster.client.put('_machine/{a}', 'no head');
-    await cluster.advance(31 * DAY_MS);
-    await wait(2_000);
-    expect(await keysWith(cluster, 'secret')).toBe(0);
+    expect(await cluster.client.admin.erase()).toEqual({ missed: [] });
+    await cluster.remove('a');
+    expect(await cluster.client.admin.erase()).toMatchObject({ missed: [{ groups: [1] }] });
+    for await (const { id } of cluster.machine().listWork()) await cluster.machine().dropWork('a', id);
+    expect(await cluster.client.admin.erase()).toEqual({ missed: [] });
+    expect(await report()).toMatchObject({ outbox: [] });
   }));

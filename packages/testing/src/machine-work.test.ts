@@ -122,7 +122,7 @@ test('work is listed across machines and removed instances, and is retried or dr
   );
 });
 
-test('a refused message runs again when it is retried, and a group keeps the last 1,000 failed items', async () => {
+test('a refused message runs again when it is retried, and all failed items are kept', async () => {
   let isOpen = false;
   const door = defineMachine({
     initial: () => ({ got: [] as number[] }),
@@ -143,8 +143,7 @@ test('a refused message runs again when it is retried, and a group keeps the las
       for (const first of [0, 505]) await cluster.of('a').knock(first);
       await wait(500);
       const failed = await allOf(cluster.client.machine().listWork({ state: 'failed' }));
-      expect(failed).toHaveLength(1_000);
-      expect(Math.min(...failed.map(({ args }) => args?.[0] as number))).toBe(10);
+      expect(failed).toHaveLength(1_010);
       isOpen = true;
       await cluster.client.machine().retryWork('a', failed[0]!.id);
       await wait(100);

@@ -26,6 +26,8 @@ const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|w
 export class ImportHolds {
   /** Why an instance has gone without its hold, if one has. */
   gap: ImportCounts['withoutHolds'];
+  /** Whether any entry was that of an instance. */
+  hasInstances = false;
   readonly #context: LinesContext;
   readonly #call: KeyCallOptions;
   /** Their ids by vShard, since all keys of a lease are in one. */
@@ -50,6 +52,7 @@ export class ImportHolds {
     for (const { key, value, keyspace } of entries) {
       const [, folder, tag, timer, partOrWork] = INSTANCE_KEY.exec(toOneByteString(key)) ?? [];
       if (keyspace !== undefined || folder === undefined) continue;
+      this.hasInstances = true;
       const head = folder + tag;
       if (key.length === head.length) this.#smallHead = hasParts(value) ? '' : head;
       if (head !== this.#smallHead) holds.set(head, '');

@@ -14,6 +14,9 @@ import type { KeyStore, LinesContext } from './lines-api.js';
 const line = (key: string, value: unknown = ''): string => `${JSON.stringify({ key, value })}\n`;
 const lines = (count: number): string[] => Array.from({ length: count }, (_, at) => line(`k${at + 1}`));
 
+/** No index waits for a build. */
+const scan = (): never[] => [];
+
 function leaseCallsWith(calls: object): LinesContext['leaseCalls'] {
   let id = 0;
   return { newId: () => ++id, groupOf: () => 1, txn: () => Promise.resolve(), ...calls } as never;
@@ -35,7 +38,7 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
     // As a released server does.
     async *scan(_, options) {
       if (options?.withTtl === true) await Promise.reject(incompatibleVersion('2', '3', 'too new'));
-      for (const [key, value] of data) {
+      for (const [key, value] of options?.keysOnly === true ? [] : data) {
         const revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
         yield new KeyValuePair({ key: utf8Encode(key), value: utf8Encode(value), ...revisions });
       }
@@ -114,7 +117,7 @@ test('holds, their lines and their end wait for a client that is busy', async ()
   const [txn, put, revoke] = [1, 2, 3].map(() => vi.fn().mockResolvedValue({}).mockRejectedValueOnce(overloaded));
   const parts = {
     runtime: world.createRuntime(),
-    store: { put } as never,
+    store: { put, scan } as never,
     leaseCalls: leaseCallsWith({ txn, revoke }),
   };
   const counts = await world.settle(importLines({ ...fakeStore(), ...parts }, line('_machine/{a}/part/1/0'), {}));
@@ -139,7 +142,7 @@ test('a line that waits for a busy client keeps its time of expiry, and a skippe
     ...fakeStore(),
     runtime,
     limits: { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 1 },
-    store: { put, delete: remove } as never,
+    store: { put, delete: remove, scan } as never,
     leaseCalls: leaseCallsWith({ revoke: vi.fn() }),
   };
   const source = [line('_machine/{a}/part/1/0'), expiring(endMs), expiring(endMs - 120_000)];
@@ -154,7 +157,7 @@ test('a line waits only for a limit that recovers soon, and the end of its hold 
     new FlotillaError('Overloaded', { message: '', details: { resource: 'a rate', limit: 1, retryAfterMs } });
   const put = vi.fn().mockRejectedValue(refusal(12_000)).mockRejectedValueOnce(refusal(500));
   const leaseCalls = leaseCallsWith({ revoke: vi.fn().mockRejectedValue(refusal(500)), keepAlive: vi.fn() });
-  const context = { ...fakeStore(), runtime: world.createRuntime(), store: { put } as never, leaseCalls };
+  const context = { ...fakeStore(), runtime: world.createRuntime(), store: { put, scan } as never, leaseCalls };
   const imported = importLines(context, line('_machine/{a}/part/1/0'), {});
   await expect(world.settle(imported, { deadlineMs: 30_000 })).rejects.toMatchObject({ code: 'Overloaded' });
   expect(put).toHaveBeenCalledTimes(2);
@@ -177,7 +180,7 @@ test('neither lines nor the end of holds keep a renewal from the only request of
     ...fakeStore(),
     runtime,
     limits: { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 1 },
-    store: { put: request('write') } as never,
+    store: { put: request('write'), scan } as never,
     leaseCalls: leaseCallsWith({ txn: request('write'), keepAlive: request('renew'), revoke: request('revoke') }),
   };
   const source = Array.from({ length: 30 }, (_, at) => line(`_machine/{${at}}/part/1/0`));

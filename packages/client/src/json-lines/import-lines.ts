@@ -5,6 +5,7 @@ import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { EtcdDumpCheck } from './etcd-dump.js';
+import { whenIndexed } from './indexed-import.js';
 import { entryOf, type Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
@@ -47,6 +48,7 @@ export async function importLines(
     writer.stopped.throwIfAborted();
     const lostHold = await writer.holds.release();
     if (lostHold !== undefined) throw lostHold;
+    if (writer.holds.hasInstances) await whenIndexed(context, signal);
     return writer.counts;
   } catch (error) {
     await writer.finish();

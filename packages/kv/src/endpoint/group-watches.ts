@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { WatchSpec } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
+import { hasMissedNothing } from '../store/compacted-deletes.js';
 import { type Watcher, WatchHub, type WatchSink } from '../watch/watch-hub.js';
 import type { WatchIndex, Watching } from '../watch/watch-index.js';
 
@@ -38,6 +39,7 @@ export class GroupWatches {
   readonly #catchingUp = new Map<Watcher, GroupWatchSink>();
   readonly #step = (): void => this.#catchUp();
   readonly #group: number;
+  readonly #machine: KvStateMachine;
   /** With the splits that each knows. */
   readonly #asleep = new Map<Sleeper, number>();
   readonly #adopt: Adopt = (spec, sink) => this.hub.adopt(spec, sink);
@@ -45,6 +47,7 @@ export class GroupWatches {
 
   constructor(group: number, machine: KvStateMachine, { runtime, stepEvents, sleepers }: Surroundings) {
     this.#group = group;
+    this.#machine = machine;
     this.hub = new WatchHub(machine.store);
     this.#runtime = runtime;
     this.#stepEvents = stepEvents;
@@ -97,7 +100,10 @@ export class GroupWatches {
 
   /** @throws {FlotillaError} Compacted */
   add(spec: WatchSpec, sink: GroupWatchSink): Watcher {
-    const watcher = this.hub.add(spec, sink);
+    const { store } = this.#machine;
+    const isCompacted = spec.startRevision > 0 && spec.startRevision < store.compactRevision;
+    const maySkip = isCompacted && hasMissedNothing(store, this.#group, spec);
+    const watcher = this.hub.add(maySkip ? { ...spec, startRevision: store.compactRevision } : spec, sink);
     if (watcher.state === 'behind') this.#track(watcher, sink);
     return watcher;
   }

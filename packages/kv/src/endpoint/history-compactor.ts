@@ -2,6 +2,7 @@ import { type Command, encodeCommand } from '@flotilla/protocol';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
+import { NOTE_NODES_MAX, noteOfDeletes } from '../store/compacted-deletes.js';
 import { DeletedData } from '../store/deleted-data.js';
 import type { KvStore } from '../store/kv-store.js';
 import { ownRevisions } from '../store/own-revisions.js';
@@ -51,6 +52,9 @@ const DELETED_EXCEEDED_MS = 2_000;
 const DELETED_READ_MS_MAX = 30_000;
 /** Interval between compactions that follow a slow reader, in ms. */
 const HELD_MS = 500;
+/** A history of fewer versions gets no note of its deletes, and any other one node for each so many bytes. */
+const NOTED_VERSIONS_MIN = 100;
+const HISTORY_BYTES_PER_NODE = 128;
 /** Above this part of a memory quota, no reader is waited for: each delete takes memory until it is compacted. */
 const CRITICAL_USE = 1.1;
 
@@ -173,7 +177,15 @@ export class HistoryCompactor {
     const revision = this.#stopped ? 0 : this.#compactionPoint(group, store);
     if (revision <= store.compactRevision) return void this.#busy.delete(group);
     const compact: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
-    this.#propose(group, revision > store.revision ? [...ownRevisions(group), compact] : [compact]);
+    const note = this.#noteFor(group, store, revision);
+    this.#propose(group, [...(note.length === 0 && revision > store.revision ? ownRevisions(group) : note), compact]);
+  }
+
+  /** The note has versions too. In a tiny history, it would cause the next compaction. */
+  #noteFor(group: number, store: KvStore, revision: number): Command[] {
+    const { versions, bytes } = this.#allowed(group);
+    if (versions < NOTED_VERSIONS_MIN || this.#context.groups.quota.exceeded(group) !== undefined) return [];
+    return noteOfDeletes(store, group, revision, Math.min(NOTE_NODES_MAX, bytes / HISTORY_BYTES_PER_NODE));
   }
 
   #compactionPoint(group: number, store: KvStore): number {

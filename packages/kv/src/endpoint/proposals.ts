@@ -270,7 +270,8 @@ export class Proposals implements ProposalSink {
     const node = this.#node;
     let command = sent;
     if (node.mayUse(FeatureLevel.reservedKeys)) command = sparingReservedKeys(command) ?? command;
-    if (node.mayUse(FeatureLevel.listings)) command = keepingSearchesWhole(command) ?? command;
+    if (node.mayUse(FeatureLevel.listings))
+      command = keepingSearchesWhole(command, node.mayUse(FeatureLevel.importNotes)) ?? command;
     else if (keepingSearchesWhole(command) !== undefined && this.#calls?.awaitsLevel?.() === true)
       throw notReady(`the cluster is about to reach level ${FeatureLevel.listings}`);
     if (node.mayUse(FeatureLevel.leaseDeadlines)) command = withExactTtl(command) ?? command;

@@ -3,7 +3,7 @@ import { encode, varint } from '@flotilla/bytes/internal';
 import { encodeResultErasure, type MemberServices } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand } from '@flotilla/protocol';
-import { keyspacePrefix, RESERVED_PREFIX, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
+import { keyspacePrefix, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
@@ -11,9 +11,9 @@ import type { RoutedGroup } from '../backup/moment-requests.js';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { hasCompactedVersions } from '../endpoint/history-compactor.js';
 import { groupNotFound } from '../endpoint/refusals.js';
+import { noteOfDeletes, notesAfter } from '../store/compacted-deletes.js';
 import type { KvStore } from '../store/kv-store.js';
-import { ownRevisions } from '../store/own-revisions.js';
-import type { Version } from '../store/version.js';
+import { lastOwnVersion, ownRevisions } from '../store/own-revisions.js';
 import type { ErasedHistory } from './erasure-requests.js';
 import { RewritingRooms } from './rewriting-rooms.js';
 
@@ -47,13 +47,14 @@ export class HistoryErasure {
     // That also proves that this node leads, and has all earlier entries.
     await this.#log(group, ownRevisions(group));
     const sessions = this.#sessionsWithResults(group);
-    const remains = await this.#dropOverwritten(group, signal);
+    const reasons = [await this.#dropOverwritten(group, signal), await calls?.eraseOnRequest?.(group, signal)];
+    const remains = reasons.filter((reason) => reason !== undefined).join('. Also, ') || undefined;
     await this.#log(group, ownRevisions(group));
     const { revision } = this.#storeOf(group);
     // Meanwhile clients fetch results that were lost on their way, and idle watches learn of this revision.
     await delay(runtime, limits.progressIntervalMs + PROGRESS_DELAY_MS, signal);
     await this.#eraseResults(group, sessions);
-    const index = await this.#log(group, [compaction(revision)]);
+    const index = await this.#compact(group, revision);
     const store = this.#storeOf(group);
     // A child has a copy of the history from before.
     if (store.splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
@@ -72,11 +73,11 @@ export class HistoryErasure {
     const times = timesIn(store, group);
     const old = times.find(({ atMs }) => atMs <= nowMs - HISTORY_MS);
     // The revision after it is its own delete.
-    if (old !== undefined && old.revision >= store.compactRevision)
-      await this.#log(group, [compaction(old.revision + 1)]);
+    if (old !== undefined && old.revision >= store.compactRevision) await this.#compact(group, old.revision + 1);
     const [newest] = times;
     // Also if a client has compacted up to its last write, since a compaction keeps what its own revision has deleted.
-    const hasWrites = store.revision > (lastNoteIn(store, group)?.mod ?? 1);
+    const noted = lastOwnVersion(store, group, TIME_KEY)?.mod ?? 1;
+    const hasWrites = store.revision > noted + notesAfter(store, group, noted);
     if (hasWrites && Math.abs(nowMs - (newest?.atMs ?? 0)) >= DAY_MS)
       await this.#log(group, ownRevisions(group, TIME_KEY, encode(varint, nowMs)));
   }
@@ -85,7 +86,7 @@ export class HistoryErasure {
     const { calls, runtime } = this.#context;
     const compact = async (): Promise<void> => {
       await this.#log(group, ownRevisions(group));
-      await this.#log(group, [compaction(this.#storeOf(group).revision)]);
+      await this.#compact(group, this.#storeOf(group).revision);
       const until = runtime.now() + DROPPING.patienceMs;
       while (hasCompactedVersions(this.#storeOf(group)) && runtime.now() < until)
         await delay(runtime, DROPPING.pollMs, signal);
@@ -118,7 +119,14 @@ export class HistoryErasure {
     return store;
   }
 
-  /** Resolves to the index of the last. A compaction fails only if another has gone further. */
+  /** Resolves to its index. It fails only if another compaction has gone further. */
+  #compact(group: number, revision: number): Promise<number> {
+    const isFull = this.#context.groups.quota.exceeded(group) !== undefined;
+    const note = isFull ? [] : noteOfDeletes(this.#storeOf(group), group, revision);
+    return this.#log(group, [...note, { keyspace: 0, operation: { kind: 'compact', revision } }]);
+  }
+
+  /** Resolves to the index of the last. */
   async #log(group: number, commands: readonly Command[]): Promise<number> {
     let index = 0;
     for (const command of commands)
@@ -144,22 +152,11 @@ function hasInstances(store: KvStore): boolean {
   return false;
 }
 
-function compaction(revision: number): Command {
-  return { keyspace: 0, operation: { kind: 'compact', revision } };
-}
-
 /** The revisions whose time is known, the newest first. */
 function timesIn(store: KvStore, group: number): { readonly revision: number; readonly atMs: number }[] {
   const times = [];
-  for (let version = lastNoteIn(store, group); version !== undefined; version = version.prev)
+  for (let version = lastOwnVersion(store, group, TIME_KEY); version !== undefined; version = version.prev)
     if (!version.deleted && version.mod >= store.compactRevision)
       times.push({ revision: version.mod, atMs: new ByteReader(version.value).varint() });
   return times;
-}
-
-/** The newest version of `TIME_KEY`, which is usually its delete. */
-function lastNoteIn(store: KvStore, group: number): Version | undefined {
-  const wanted = keyspacePrefix(upkeepKeyspace(group)) + toOneByteString(TIME_KEY);
-  for (const [key, { newest }] of store.ascending(wanted, 'all')) return key === wanted ? newest : undefined;
-  return undefined;
 }

@@ -85,7 +85,7 @@ export interface MachinesReport {
     readonly lateMs: number;
     readonly reason: string | null;
   }[];
-  /** Effects and messages that have not got on for a while, or have lately failed without a command to hear of it. */
+  /** Effects and messages that have not got on for a while, or that have failed and wait for an operator. */
   readonly outbox?: readonly {
     readonly machine: string;
     readonly state: 'stuck' | 'failed';
@@ -142,6 +142,8 @@ export interface CallHandler {
   awaitsLevel?(): boolean;
   /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
   dropOverwritten?(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined>;
+  /** The same for what is too costly to do each day. */
+  eraseOnRequest?(group: number, signal: AbortSignal): Promise<string | undefined>;
   /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
   closeFiles?(signal: AbortSignal): Promise<readonly MissedReplica[]>;
   /** Sees each write of a client. What it throws refuses the write. */

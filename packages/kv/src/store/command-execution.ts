@@ -184,7 +184,7 @@ class Execution {
       value = present.value;
     }
     if (isStoredMachineKey(key)) noteImportedKey(this.#store, put.key);
-    const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value);
+    const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value, put.keepsMarks === true);
     const before = isStored ? this.#write(key, value, put.lease, put) : undefined;
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };
   }

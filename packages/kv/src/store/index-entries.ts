@@ -1,10 +1,12 @@
 // The entries of an instance in the indexes of its machine follow one key of that instance, which lists them. The store
 // keeps this rule itself, because clients remove an instance by deleting its keys.
+import { equals } from '@flotilla/bytes';
 import {
   buildsPrefix,
   DEFAULT_MACHINE,
   fromOneByteString,
   headOfEntry,
+  importNotesPrefix,
   INDEX_ROOT,
   instanceOfHead,
   keyInVshard,
@@ -44,11 +46,13 @@ export function replaceEntries(store: KvStore, head: string, list: Uint8Array): 
 }
 
 /**
- * A client, such as an import, is about to put a key of a machine. No code has indexed what it writes, so the vShard
- * loses its marks, and its leader builds again. Returns false for a key of an index and for the mark of a replaced
- * head, which must not be stored: they would tell of another cluster's instances.
+ * A client, such as an import, is about to put a key of a machine. No code has indexed what it writes, so the leader
+ * must build the vShard again. Returns false for a key of an index and for the mark of a replaced head, which must not
+ * be stored: they would tell of another cluster's instances.
+ *
+ * @param keepsMarks Whether searches go on until then
  */
-export function prepareForPut(store: KvStore, key: string, value: Uint8Array): boolean {
+export function prepareForPut(store: KvStore, key: string, value: Uint8Array, keepsMarks: boolean): boolean {
   if (!isStoredMachineKey(key)) return true;
   if (key.startsWith(KEYSPACE + INDEX_ROOT)) return false;
   const head = key.slice(0, key.indexOf('}') + 1);
@@ -59,8 +63,24 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   if (key === head) prepareForHead(store, head, value);
   else if (key < head + STATE_END) prepareForPart(store, head, key);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
-  forgetBuild(store, instance.machine, vshardOfKey(headBytes));
+  if (!keepsMarks) forgetBuild(store, instance.machine, vshardOfKey(headBytes));
+  else if (noteImport(store, instance.machine, vshardOfKey(headBytes)) && key === head)
+    dropOldEntries(store, head, value);
   return true;
+}
+
+/** Returns false if the vShard has no indexes. An empty note is one whose build has begun, and may be past this key. */
+function noteImport(store: KvStore, machine: string, vshard: number): boolean {
+  if (store.latest(keyInVshard(KEYSPACE + buildsPrefix(machine), vshard)) === undefined) return false;
+  const note = keyInVshard(KEYSPACE + importNotesPrefix(machine), vshard);
+  if (store.latest(note)?.valueLength !== 1) store.put(note, Uint8Array.of(1), 0);
+  return true;
+}
+
+/** They are those of the state that is being replaced, and a search that found them would show the new one. */
+function dropOldEntries(store: KvStore, head: string, value: Uint8Array): void {
+  const former = store.latest(head);
+  if (former !== undefined && !equals(former.value, value)) replaceEntries(store, head, EMPTY);
 }
 
 function forgetBuild(store: KvStore, machine: string, vshard: number): void {

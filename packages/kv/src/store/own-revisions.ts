@@ -1,5 +1,7 @@
 import { type Command, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, upkeepKeyspace } from '@flotilla/protocol/internal';
+import { deleteRangeOperation, keyspacePrefix, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
+import type { KvStore } from './kv-store.js';
+import type { Version } from './version.js';
 
 /**
  * Two revisions that leave nothing behind but history. The last revision cannot be compacted until there is a later
@@ -15,4 +17,11 @@ export function ownRevisions(
     { keyspace, operation: putOperation(key, value) },
     { keyspace, operation: deleteRangeOperation({ key, end: undefined }) },
   ];
+}
+
+/** The newest version of such a key that the history has, which is usually its delete. */
+export function lastOwnVersion(store: KvStore, group: number, key: Uint8Array): Version | undefined {
+  const wanted = keyspacePrefix(upkeepKeyspace(group)) + toOneByteString(key);
+  for (const [found, { newest }] of store.ascending(wanted, 'all')) return found === wanted ? newest : undefined;
+  return undefined;
 }

@@ -50,7 +50,7 @@ export interface OutboxItem {
   readonly retryAtMs?: number | undefined;
   /** Whether the effect waits for an operator, because the members that ran it kept dying. */
   readonly parked?: boolean;
-  /** When it failed for good, in ms since 1970. It is deleted 30 days later. */
+  /** When it failed for good, in ms since 1970. If its instance is removed, it is deleted 30 days later. */
   readonly failedAtMs?: number | undefined;
   /** Set if the work itself has ended, and its `done` or `failed` threw. `name` and `args` are then that command's. */
   readonly isCommand?: boolean;

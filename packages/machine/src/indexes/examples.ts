@@ -31,7 +31,7 @@ export interface Example {
 }
 
 export function exampleOf(store: KvStore, { address, state, entries }: Visited): Example {
-  const built = new IndexBuilds(store, address.machine).builtIn(vshardOfKey(address.key));
+  const built = new IndexBuilds(store, address.machine).rightIn(vshardOfKey(address.key));
   return { state: state.current, list: entries, built };
 }
 

@@ -108,7 +108,7 @@ export class IndexBuilder {
     const { state, address } = instance;
     if (lacksEntries(store, address.stored)) return this.#clear(instance);
     const vshard = vshardOfKey(address.key);
-    const built = plan.places.filter((place) => this.#builds.isBuilt(place, vshard));
+    const built = plan.places.filter((place) => this.#builds.isRight(place, vshard));
     if (built.length < plan.places.length) this.visited++;
     const indexed = this.#parts.lists.listOf({ machine, code, plan, state, spareBytes: PATCH_BYTES_MAX });
     const compare = (right: Indexed): Promise<void> | undefined => {
@@ -156,8 +156,13 @@ export class IndexBuilder {
 
   async #write(instance: Visited, { list, gaps }: Indexed, built: readonly PlannedPlace[]): Promise<void> {
     const { group, store, plan, version, code } = this.#order;
+    // An imported instance gets its entries for as long as a command would.
+    const searched = plan.places.filter((place) => this.#builds.isBuilt(place, vshardOfKey(instance.address.key)));
     // The walk goes on, since other instances may have entries to free.
-    if (list.length > instance.entries.length && !this.#parts.hasRoom(isReplacement(plan, built, instance.entries))) {
+    if (
+      list.length > instance.entries.length &&
+      !this.#parts.hasRoom(isReplacement(plan, searched, instance.entries))
+    ) {
       const unbuilt = plan.places.filter((place) => !built.includes(place));
       return this.#noteGaps(instance, new Map(unbuilt.map((place) => [place, NO_ROOM])));
     }

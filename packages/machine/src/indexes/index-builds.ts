@@ -3,7 +3,15 @@ import { type Codec, decode, encode, flag, list, struct, utf8, varint } from '@f
 import { isFlotillaError } from '@flotilla/errors';
 import { malformed } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
-import { buildsPrefix, builtPrefix, type IndexPlace, keyInVshard, keyspacePrefix } from '@flotilla/protocol/internal';
+import type { Version } from '@flotilla/kv/internal';
+import {
+  buildsPrefix,
+  builtPrefix,
+  importNotesPrefix,
+  type IndexPlace,
+  keyInVshard,
+  keyspacePrefix,
+} from '@flotilla/protocol/internal';
 import { signaturesOf } from './index-plan.js';
 
 /** The last build in one vShard. */
@@ -85,15 +93,21 @@ export class IndexBuilds {
   /** Whether exactly these places are built in a vShard. */
   isFinished(vshard: number, wanted: readonly IndexPlace[]): boolean {
     const { signatures, id } = this.#read(vshard);
-    return id === 0 && signatures === signaturesOf(wanted) && wanted.every((place) => this.isBuilt(place, vshard));
+    return id === 0 && signatures === signaturesOf(wanted) && wanted.every((place) => this.isRight(place, vshard));
   }
 
+  /** Whether searches may read a place in a vShard. */
   isBuilt(place: IndexPlace, vshard: number): boolean {
     return this.#store.latest(this.#markOf(place, vshard)) !== undefined;
   }
 
-  builtIn(vshard: number): IndexPlace[] {
-    return this.#read(vshard).indexes.filter(({ isBuilt }) => isBuilt);
+  /** Whether it also has the right entries for each instance, which it may not after an import. */
+  isRight(place: IndexPlace, vshard: number): boolean {
+    return this.isBuilt(place, vshard) && this.#importNote(vshard) === undefined;
+  }
+
+  rightIn(vshard: number): IndexPlace[] {
+    return this.#importNote(vshard) === undefined ? this.#read(vshard).indexes.filter(({ isBuilt }) => isBuilt) : [];
   }
 
   /** An instance was changed by code with these signatures. Any other index of its vShard is no longer complete. */
@@ -111,9 +125,25 @@ export class IndexBuilds {
     for (const vshard of step.vshards) {
       if (this.#store.splits.hasLeft(vshard)) continue;
       const build = this.#read(vshard);
-      if (!step.isEnd) this.#begin(vshard, build, step);
-      else if (build.id === step.id) this.#end(vshard, build, step);
+      if (step.isEnd && build.id !== step.id) continue;
+      if (step.isEnd) this.#end(vshard, build, step);
+      else this.#begin(vshard, build, step);
+      this.#advanceImportNote(vshard, step);
     }
+  }
+
+  /**
+   * A put fills the note, and the begin of a build empties it. If it is empty at the end, the build has seen all puts.
+   */
+  #advanceImportNote(vshard: number, { isEnd }: BuildStep): void {
+    const note = this.#importNote(vshard);
+    if (note === undefined) return;
+    if (!isEnd) this.#store.put(note.key, EMPTY, 0);
+    else if (note.valueLength === 0 || !this.hasBuild(vshard)) this.#store.delete(note.key);
+  }
+
+  #importNote(vshard: number): Version | undefined {
+    return this.#store.latest(keyInVshard(KEYSPACE + importNotesPrefix(this.#machine), vshard));
   }
 
   #begin(vshard: number, build: Build, { id, indexes, outdated }: BuildStep): void {

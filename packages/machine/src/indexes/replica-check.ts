@@ -136,7 +136,7 @@ export class ReplicaCheck {
   #differs(editions: MachineEditions, store: KvStore, { address, state, entries }: Visited): boolean {
     const code = this.#code;
     const builds = new IndexBuilds(store, this.#machine);
-    const places = this.#placesIn(editions).filter((place) => builds.isBuilt(place, vshardOfKey(address.key)));
+    const places = this.#placesIn(editions).filter((place) => builds.isRight(place, vshardOfKey(address.key)));
     if (places.length === 0 || state.head.id === 0 || state.current.version > code.version) return false;
     const values = code.indexValuesOf(code.version, state);
     return places.some((place) => resultOf(values, place.index) !== storedResultOf(entries, place));

@@ -13,17 +13,15 @@ import { headOfHold } from '../instance/import-hold.js';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
 import { FairQueue } from './fair-queue.js';
+import { ownerOfItem } from './mailbox-keys.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 
 /** The lanes of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
 const RUNNING_MAX = 64;
 
-/**
- * Keys of a mailbox that are worked off together: one effect, the messages to one receiver, all receipts, or one failed
- * item.
- */
+/** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, or all receipts. */
 export interface Lane {
-  readonly kind: 'effect' | 'message' | 'receipt' | 'failed';
+  readonly kind: 'effect' | 'message' | 'receipt';
   readonly machine: string;
   /** The key of the instance's head in the store. */
   readonly owner: string;
@@ -59,6 +57,8 @@ export class OutboxIndex implements StoreIndex {
   readonly group: number;
   /** The taken lanes in which an item was rewritten, or whose effect has ended. The keeper empties the set. */
   readonly changed: Set<Lane> = new Set();
+  /** By machine, the keys of the work that has failed for good, and waits for an operator. */
+  readonly failed: Map<string, Set<string>> = new Map();
   readonly #runtime: Runtime;
   readonly #onHold: (owner: string) => void;
   readonly #pools = new Map<string, Pool>();
@@ -89,7 +89,7 @@ export class OutboxIndex implements StoreIndex {
 
   /** Whether all that it has waits for an operator. */
   get isIdle(): boolean {
-    return [...this.pools].every(({ kind, size, parked }) => kind === 'failed' || size === parked.size);
+    return [...this.pools].every(({ size, parked }) => size === parked.size);
   }
 
   countOf(owner: string): number {
@@ -135,6 +135,7 @@ export class OutboxIndex implements StoreIndex {
   #note(key: string, exists: boolean): void {
     const found = laneOf(key);
     if (found === undefined) return;
+    if (found.kind === 'failed') return this.#noteFailed(found.machine, key, exists);
     const known = this.#lanes.get(found.owner + found.prefix);
     const existed = known?.keys.has(key) ?? false;
     if (!existed && !exists) return;
@@ -147,6 +148,12 @@ export class OutboxIndex implements StoreIndex {
     // A lane that is being worked on stays until `putBack`, so that it never runs twice at a time.
     if (lane.pool.ready.delete(lane) || lane.pool.parked.delete(lane)) this.putBack(lane);
     else if (exists || lane.kind === 'effect') this.changed.add(lane);
+  }
+
+  #noteFailed(machine: string, key: string, exists: boolean): void {
+    const keys = this.failed.get(machine) ?? new Set();
+    if (exists) this.failed.set(machine, keys.add(key));
+    else if (keys.delete(key) && keys.size === 0) this.failed.delete(machine);
   }
 
   #count({ kind, owner, keys, pool }: Lane, key: string, exists: boolean): void {
@@ -172,24 +179,21 @@ export class OutboxIndex implements StoreIndex {
     const name = limit === undefined ? `${kind} ${machine}` : `${kind} ${machine} ${limit} ${effect?.name}`;
     let pool = this.#pools.get(name);
     if (pool === undefined) {
-      // Failed items take no turns: the oldest is evicted first.
-      const ready = new FairQueue<Lane>(limit ?? RUNNING_MAX, ({ owner }) => (kind === 'failed' ? '' : owner));
+      const ready = new FairQueue<Lane>(limit ?? RUNNING_MAX, ({ owner }) => owner);
       this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), awaitingSlot: new Set(), size: 0 }));
     }
     return pool;
   }
 }
 
-function laneOf(key: string): LaneName | undefined {
+function laneOf(key: string): LaneName | { readonly kind: 'failed'; readonly machine: string } | undefined {
   const mark = key.startsWith(STORED_PREFIX) ? key.indexOf('{') - 1 : -1;
   if (key[mark] !== MAILBOX) return undefined;
-  const headEnd = key.indexOf('}') + 1;
-  const owner = key.slice(0, mark) + key.slice(mark + 1, headEnd);
-  const suffix = MAILBOX + key.slice(headEnd);
+  const { head: owner, suffix } = ownerOfItem(key);
   const machine = machineOfStored(owner);
   if (machine === undefined) return undefined;
   if (suffix.startsWith(EFFECT_PREFIX)) return { kind: 'effect', machine, owner, prefix: suffix };
-  if (suffix.startsWith(FAILED_PREFIX)) return { kind: 'failed', machine, owner, prefix: suffix };
+  if (suffix.startsWith(FAILED_PREFIX)) return { kind: 'failed', machine };
   if (suffix.startsWith(RECEIPT_PREFIX)) return { kind: 'receipt', machine, owner, prefix: RECEIPT_PREFIX };
   if (!suffix.startsWith(OUTBOX_PREFIX)) return undefined;
   return { kind: 'message', machine, owner, prefix: suffix.slice(0, suffix.lastIndexOf('/') + 1) };

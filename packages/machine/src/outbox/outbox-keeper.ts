@@ -14,10 +14,6 @@ import { StoreIndexes } from '../replica/store-indexes.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type Lane, OutboxIndex, type Pool } from './outbox-index.js';
 
-/** The failed items of one machine that a group keeps for operators. */
-const FAILED_MAX = 1_000;
-/** At a full quota it keeps this many bytes of them: a backlog that has failed must not keep the quota full. */
-const FAILED_BYTES_AT_FULL_QUOTA = 16 * 1_024;
 /** The pauses of a lane that cannot go on. */
 const BLOCKED: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Receipts are collected for this long, and then dropped together (ms). */
@@ -118,6 +114,13 @@ export class OutboxKeeper {
     return [...this.#indexes].flatMap(([group, { pools }]) => (this.#parts.leadership.leads(group) ? [...pools] : []));
   }
 
+  /** The mailboxes that have failed work, in the groups that this node leads. */
+  ledWithFailedWork(): OutboxIndex[] {
+    return [...this.#open.values()].filter(
+      ({ group, failed }) => failed.size > 0 && this.#parts.leadership.leads(group),
+    );
+  }
+
   /** The committed effects and messages of an instance. */
   countOf(group: number, { stored }: InstanceAddress): number {
     return this.#open.get(group)?.countOf(stored) ?? 0;
@@ -162,19 +165,12 @@ export class OutboxKeeper {
     index.changed.clear();
     if (!this.#parts.mayRun() || !this.#isCurrent(index)) return;
     for (const pool of index.pools) {
-      while (this.#isWanted(index, pool)) {
+      while (pool.kind !== 'effect' || this.#parts.mayStartEffects()) {
         const lane = pool.ready.take();
         if (lane === undefined) break;
         void this.#run(index, lane);
       }
     }
-  }
-
-  #isWanted({ group, store }: OutboxIndex, { kind, size, ready }: Pool): boolean {
-    const { groups, mayStartEffects } = this.#parts;
-    if (kind === 'effect') return mayStartEffects();
-    if (kind !== 'failed' || size - ready.running > FAILED_MAX) return true;
-    return groups.quota.exceeded(group) !== undefined && takeMoreThan(FAILED_BYTES_AT_FULL_QUOTA, ready, store);
   }
 
   /** A new leader may still be replaying its log, and would run effects that have long been recorded. */
@@ -239,13 +235,4 @@ export class OutboxKeeper {
     this.#release(lane, taken);
     taken.end.abort(notReady('this member no longer runs the effects and messages of the instance'));
   }
-}
-
-function takeMoreThan(bytesMax: number, lanes: Iterable<Lane>, store: KvStore): boolean {
-  let bytes = 0;
-  for (const { keys } of lanes) {
-    for (const key of keys) bytes += key.length + (store.latest(key)?.value.length ?? 0);
-    if (bytes > bytesMax) return true;
-  }
-  return false;
 }

@@ -1,7 +1,7 @@
 import type { MetricsRegistry } from '@flotilla/cluster';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import type { OutboxItem } from '@flotilla/machine-format/internal';
+import { intactOutboxItem, type OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { Lane } from './outbox-index.js';
@@ -14,8 +14,6 @@ declare const console: { error(...parts: unknown[]): void };
 const STUCK_MS = 10_000;
 /** A burst is worked off sooner (ms). */
 const QUEUED_MS = 60_000;
-/** How long the health of the cluster shows a failure that no command was told of (ms). */
-const SHOWN_MS = 300_000;
 
 const KINDS = ['effect', 'message'] as const;
 
@@ -27,8 +25,6 @@ export class OutboxMonitor {
   readonly #runtime: Runtime;
   /** By kind and machine. */
   readonly #failures = new Map<string, number>();
-  /** By machine, the failures without a `failed` command since it last had none for a while. */
-  readonly #unheard = new Map<string, { readonly count: number; readonly name: string; readonly at: number }>();
 
   constructor(keeper: OutboxKeeper, runtime: Runtime, metrics: MetricsRegistry, machines: readonly string[]) {
     this.#keeper = keeper;
@@ -55,17 +51,9 @@ export class OutboxMonitor {
   }
 
   /** An item has failed for good. */
-  failed({ machine }: InstanceAddress, { item, isUnheard }: FailedItem): void {
-    const kind = item.to === undefined ? 'effect' : 'message';
-    const series = `${kind} ${machine}`;
+  failed({ machine }: InstanceAddress, { item }: FailedItem): void {
+    const series = `${kindOf(item)} ${machine}`;
     this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
-    if (!isUnheard) return;
-    const count = (this.#recent(machine)?.count ?? 0) + 1;
-    this.#unheard.set(machine, {
-      count,
-      name: `the ${item.isCommand ? 'command' : kind} ${shown(item.name)}`,
-      at: this.#runtime.now(),
-    });
   }
 
   report(): Report {
@@ -79,11 +67,24 @@ export class OutboxMonitor {
         ...(lanes.some(([{ isParked }]) => isParked) && { parked: lanes.filter(([{ isParked }]) => isParked).length }),
       }),
     );
-    const failed = [...this.#unheard.keys()].flatMap((machine): Report => {
-      const recent = this.#recent(machine);
-      return recent ? [{ machine, state: 'failed', items: recent.count, reason: recent.name }] : [];
-    });
-    return [...waiting, ...failed];
+    return [...waiting, ...this.#failedWork()];
+  }
+
+  /** For each machine that has any. The reason names one item. */
+  #failedWork(): Report {
+    const all = this.#keeper
+      .ledWithFailedWork()
+      .flatMap(({ store, failed }) => Array.from(failed, ([machine, keys]) => ({ store, machine, keys })));
+    return Array.from(
+      Map.groupBy(all, ({ machine }) => machine),
+      ([machine, parts]): Report[number] => {
+        const [key = ''] = parts[0]?.keys ?? [];
+        const item = intactOutboxItem(parts[0]?.store.latest(key)?.value);
+        const reason = item && `the ${item.isCommand ? 'command' : kindOf(item)} ${shown(item.name)}`;
+        const items = parts.reduce((sum, { keys }) => sum + keys.size, 0);
+        return { machine, state: 'failed', items, reason: reason ?? 'a damaged item' };
+      },
+    );
   }
 
   /** Each with its reason. The parked ones come last. */
@@ -103,11 +104,10 @@ export class OutboxMonitor {
     for (const { parked } of pools) for (const lane of parked) stuck.set(lane, 'an effect is parked');
     return stuck;
   }
+}
 
-  #recent(machine: string): { readonly count: number; readonly name: string } | undefined {
-    const last = this.#unheard.get(machine);
-    return last !== undefined && this.#runtime.now() < last.at + SHOWN_MS ? last : undefined;
-  }
+function kindOf({ to }: Pick<OutboxItem, 'to'>): (typeof KINDS)[number] {
+  return to === undefined ? 'effect' : 'message';
 }
 
 export function printFailure(

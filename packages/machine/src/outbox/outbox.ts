@@ -98,11 +98,11 @@ export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
       effect: (turn) => effects.run(turn),
       message: (turn) => courier.send(turn),
       receipt: (turn) => courier.dropReceipts(turn),
-      failed: (turn) => recorder.evict(turn),
     },
   });
   const monitor: OutboxMonitor = new OutboxMonitor(keeper, runtime, node.metrics, [...machines.keys()]);
-  return { keeper, attempts, monitor, printer, expiry: new FailureExpiry(parts) };
+  const expiry = new FailureExpiry({ ...parts, keeper });
+  return { keeper, attempts, monitor, printer, expiry };
 }
 
 function noClient(): never {

@@ -8,6 +8,7 @@ import { delay, type Runtime, turn } from '@flotilla/runtime';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { failureOf } from '../instance/failure.js';
 import type { OutboxLevel } from './outbox-level.js';
+import { whenUnhandled } from './unhandled-refusals.js';
 import { watched } from './watched-promise.js';
 
 /** The calls of one attempt that may wait for their outcome. */
@@ -113,13 +114,15 @@ export class OwnInstance {
   }
 
   #call(kind: Kind, name: string, args: unknown[]): Promise<unknown> {
-    if (this.#isClosed) return watched(Promise.reject(attemptEnded()), () => undefined);
+    if (this.#isClosed)
+      return watched(Promise.reject(attemptEnded()), (error) => whenUnhandled(error, () => undefined));
     let [isSeen, holdsBackCalls] = [false, false];
     const outcome = this.#outcomeOf(kind, name, args, () => {
       holdsBackCalls = true;
       this.#unseenFailures++;
     });
-    const result = watched(outcome, () => {
+    const result = watched(outcome, (error) => {
+      whenUnhandled(error, () => this.#failUnseen(error));
       if (holdsBackCalls && !isSeen && --this.#unseenFailures === 0) this.#run = this.#newRun(this.#run.number + 1);
       isSeen = true;
     });
@@ -129,8 +132,7 @@ export class OwnInstance {
         () => undefined,
         async (error: unknown) => {
           if (!isSeen && !this.#ended.signal.aborted) await turn(this.#parts.runtime);
-          // An effect that never had its instance, such as a last mail, does not need it.
-          if (!isSeen && (this.hasReached || !this.#isCutOff)) this.#fail(error);
+          if (!isSeen) this.#failUnseen(error);
         },
       );
     return result;
@@ -211,6 +213,11 @@ export class OwnInstance {
       await delay(runtime, LEVEL_POLL_MS, signal);
     }
     signal.throwIfAborted();
+  }
+
+  /** An effect that never had its instance, such as a last mail, does not need it. */
+  #failUnseen(error: unknown): void {
+    if (this.hasReached || !this.#isCutOff) this.#fail(error);
   }
 
   #fail(error: unknown): void {

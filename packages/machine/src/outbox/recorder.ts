@@ -8,7 +8,7 @@ import type { CheckedClock } from '../replica/checked-clock.js';
 import { type AttemptEnd, attemptOf, interrupted, NO_RUNNER, withOutcome } from './effect-item.js';
 import { type AttemptReport, RECORD_ATTEMPT } from './effect-requests.js';
 import type { MailRouter } from './mail-requests.js';
-import { type Pause, type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { type Place, type Turn, valueAt } from './outbox-keeper.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 import type { Ending, FailedItem, ProposedOutbox, StoredItem } from './proposed-outbox.js';
 
@@ -53,13 +53,6 @@ export class Recorder {
       return outbox.end(waiting, this.#parts.clock.nowMs());
     });
     for (const failed of failures) this.#parts.onFailed(turn.address, failed);
-  }
-
-  /** Deletes a failed item to make room. */
-  async evict(turn: Turn): Promise<Pause | undefined> {
-    const suffix = turn.lane.prefix;
-    await this.#edit(turn, (outbox) => outbox.read(suffix) && outbox.delete(suffix));
-    return turn.lane.keys.size === 0 ? undefined : { reason: 'the item is being changed' };
   }
 
   async #record(report: AttemptReport): Promise<boolean> {

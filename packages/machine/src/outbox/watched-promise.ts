@@ -1,6 +1,6 @@
 interface Watch {
   readonly outcome: Promise<unknown>;
-  readonly onSeen: () => void;
+  readonly onSeen: (error: unknown) => void;
 }
 
 /** `await` calls `then` for each promise that is not a plain one. */
@@ -15,7 +15,7 @@ class WatchedPromise<T> extends Promise<T> {
     const { watch } = this;
     if (typeof rejected !== 'function') return withWatch(super.then<A, B>(resolved), watch);
     return super.then(resolved, (error: unknown) => {
-      watch?.onSeen();
+      watch?.onSeen(error);
       return rejected(error);
     });
   }
@@ -37,6 +37,6 @@ function withWatch<T>(promise: Promise<T>, watch: Watch | undefined): Promise<T>
 }
 
 /** A promise like `outcome` that tells when its rejection reaches a handler. Without one, it is not unhandled. */
-export function watched<T>(outcome: Promise<T>, onSeen: () => void): Promise<T> {
+export function watched<T>(outcome: Promise<T>, onSeen: Watch['onSeen']): Promise<T> {
   return withWatch(new WatchedPromise<T>((resolve) => resolve(outcome)), { outcome, onSeen });
 }

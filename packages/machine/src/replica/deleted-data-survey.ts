@@ -1,9 +1,12 @@
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
 import {
+  FAILED_PREFIX,
   type Head,
+  intactOutboxItem,
   MAILBOX,
   NO_HEAD,
+  OUTBOX_PREFIX,
   PART_PREFIX,
   partSuffix,
   RECEIPT_PREFIX,
@@ -13,6 +16,7 @@ import {
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
 import { machineOfStored } from '../instance/instance-address.js';
+import { isOfRemovedInstance } from '../outbox/mailbox-keys.js';
 import { headsOnly, isHeadKey, visitKeys } from './stored-keys.js';
 
 /** The live keys of a store that may have deleted data. Instances are named by the keys of their heads. */
@@ -25,10 +29,18 @@ export interface DeletedDataSurvey {
   readonly damaged: Set<string>;
   /** The keys of receipts, which name their senders. */
   readonly receipts: string[];
+  /** The keys of the waiting and the failed work of removed instances, which has their arguments. */
+  readonly workOfRemoved: string[];
 }
 
 export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
-  const survey: DeletedDataSurvey = { patched: [], withLeftovers: new Set(), damaged: new Set(), receipts: [] };
+  const survey: DeletedDataSurvey = {
+    patched: [],
+    withLeftovers: new Set(),
+    damaged: new Set(),
+    receipts: [],
+    workOfRemoved: [],
+  };
   /** A head comes right before the other keys of its instance. A damaged one is undefined. */
   let last: { readonly key: string; head?: Head } = { key: '' };
   const visitHead = headsOnly((head, key) => {
@@ -47,7 +59,10 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
     const suffix = key.slice(owner.length);
     const head = owner === last.key ? last.head : NO_HEAD;
     if ((MAILBOX + suffix).startsWith(RECEIPT_PREFIX)) survey.receipts.push(key);
-    else if (head === undefined && suffix.startsWith(PART_PREFIX)) survey.damaged.add(owner);
+    else if (isWork(owner, suffix)) {
+      const item = intactOutboxItem(version.value);
+      if (item !== undefined && isOfRemovedInstance(store, key, item)) survey.workOfRemoved.push(key);
+    } else if (head === undefined && suffix.startsWith(PART_PREFIX)) survey.damaged.add(owner);
     else if (head !== undefined && isLeftover(suffix, head) && machineOfStored(owner) !== undefined)
       survey.withLeftovers.add(owner);
   });
@@ -59,6 +74,11 @@ function savedBytesOf(store: KvStore, key: string, { saveId, parts, size }: Head
   let stored = 0;
   for (let part = 0; part < parts; part++) stored += store.latest(key + partSuffix(saveId, part))?.valueLength ?? 0;
   return Math.max(size, Math.min(stored, 2 * size));
+}
+
+function isWork(owner: string, suffix: string): boolean {
+  const isInMailbox = owner[owner.indexOf('{') - 1] === MAILBOX;
+  return isInMailbox && [OUTBOX_PREFIX, FAILED_PREFIX].some((prefix) => (MAILBOX + suffix).startsWith(prefix));
 }
 
 function isLeftover(suffix: string, { id, saveId }: Head): boolean {

@@ -9,6 +9,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import { HELD_REASON, isHeld, isHeldByImport } from '../instance/import-hold.js';
 import { addressOfStored } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
+import { ownerOfItem } from '../outbox/mailbox-keys.js';
 import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
 import { isBeingImported } from './imported-parts.js';
 import type { JobQueues } from './job-queues.js';
@@ -17,10 +18,12 @@ declare const console: { error(...parts: unknown[]): void };
 
 /** Small states are saved quickly, so several share a commit. */
 const INSTANCES_AT_ONCE = 16;
-/** Within this time, receipts are dropped (ms). */
+/** Within this time, receipts are dropped, and work that meets no trouble ends (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
 const UNFINISHED_IMPORT =
   'its import looks unfinished; repeat it in the order of its keys, remove the instance, or change it and wait an hour';
+const WORK_OF_REMOVED =
+  'it was removed, but its failed or waiting work has its arguments; see flotilla machine work, drop that, and erase again';
 
 interface Erasing {
   readonly jobs: JobQueues;
@@ -35,12 +38,14 @@ interface Erasing {
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
   const { jobs, runtime, group, store, proposer, room, signal } = erasing;
-  const { patched, withLeftovers, damaged, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
-    function* walk(): Steps {
-      resolve(yield* surveyDeletedData(store));
-    }
-    jobs.add('walks', walk(), reject);
-  });
+  const { patched, withLeftovers, damaged, receipts, workOfRemoved } = await new Promise<DeletedDataSurvey>(
+    (resolve, reject) => {
+      function* walk(): Steps {
+        resolve(yield* surveyDeletedData(store));
+      }
+      jobs.add('walks', walk(), reject);
+    },
+  );
   const settledAt = runtime.now() + SETTLING.ms;
   const missed = new Map(Array.from(damaged, (key) => [key, 'its head is damaged']));
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
@@ -67,8 +72,11 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
   for (const key of withLeftovers) if (missed.get(key) !== UNFINISHED_IMPORT) await attempt('dropLeftovers', key);
-  while (runtime.now() < settledAt && receipts.some((key) => store.latest(key) !== undefined))
+  const exists = (key: string): boolean => store.latest(key) !== undefined;
+  while (runtime.now() < settledAt && (receipts.some(exists) || workOfRemoved.some(exists)))
     await delay(runtime, SETTLING.pollMs, signal);
+  // It may be a refund, so only an operator may drop it.
+  for (const key of workOfRemoved.filter(exists)) missed.set(ownerOfItem(key).head, WORK_OF_REMOVED);
   const [first] = missed;
   if (first === undefined) return undefined;
   const name = shown(first[0].slice(keyspacePrefix(0).length));

@@ -12,6 +12,7 @@ import type { PlainConnection } from '../connection/plain-connection.js';
 import type { Database, SqlFunctions } from '../database-api.js';
 import { whileChecking } from '../connection/recursion-check.js';
 import { boundedRows } from './bounded-rows.js';
+import { OWN_FUNCTIONS } from './full-text-purge.js';
 import { aboveLimit, pagesNearLimit } from './size-limit.js';
 import { TenantWrites } from './tenant-writes.js';
 
@@ -78,7 +79,7 @@ export function runFunctionOf(
   const args = decodeValue(call.args);
   if (!Array.isArray(args)) throw invalidArgument('args', 'the arguments of a call must be a list');
   const about = { key: key === NO_KEY ? undefined : key, caller };
-  const run = Object.hasOwn(functions, call.name) ? functions[call.name] : undefined;
+  const run = [functions, OWN_FUNCTIONS].find((each) => Object.hasOwn(each, call.name))?.[call.name];
   if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
   const isInterrupted = begin?.();
   let [statement, firstCheckAt] = [-1, 0];

@@ -28,7 +28,9 @@ export async function runQueries(
   place: Place,
   jobs: readonly ReadJob[],
 ): Promise<readonly ReadJob[]> {
-  const visit = await runs.visit(place, false, givenFor(jobs));
+  let visit = await runs.visit(place, false, givenFor(jobs));
+  if (visit.record !== undefined && jobs.every(({ needsNoSchema }) => needsNoSchema))
+    visit = { ...visit, wanted: { schema: visit.record.schema, migrations: [] } };
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let outcomes: Ran['outcomes'] = [];
   try {

@@ -4,6 +4,8 @@ import type { CallsOfRequest, LoadOrder, MigrationOrder } from './runner.js';
 
 /** A query, or without calls the order to bring the tenant up to date. */
 export interface ReadJob extends CallsOfRequest, Pick<MigrationOrder, 'given'> {
+  /** It works on any schema, so the tenant is not migrated for it. */
+  readonly needsNoSchema?: boolean;
   /** False once nobody waits for it. */
   readonly isWanted: () => boolean;
   /** Without calls, the outcome is undefined unless it is a refusal. */

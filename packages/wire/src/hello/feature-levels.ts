@@ -110,6 +110,10 @@ export const FeatureLevel = {
   callsOfEffects: 8,
   /** Servers ask each other to erase deleted data. Each one's own level counts. */
   erasure: 8,
+
+  // Level 9 is release 0.9.0.
+  /** A client's put to a machine's keys leaves the marks of its indexes, so that searches go on during an import. */
+  importNotes: 9,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

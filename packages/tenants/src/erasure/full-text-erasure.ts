@@ -1,0 +1,68 @@
+// A full-text index keeps the words of a deleted row until it merges its parts, which may never happen.
+import { decodeSessionResult } from '@flotilla/cluster/internal';
+import { invariant } from '@flotilla/errors';
+import { shown, toFlotillaError } from '@flotilla/errors/internal';
+import { decodeReply, isReturned, settle } from '@flotilla/machine-format/internal';
+import { decodeAnswer } from '@flotilla/protocol';
+import { tenantName } from '../format/tenant-errors.js';
+import type { Place } from '../leader/jobs.js';
+import type { Lanes } from '../leader/lanes.js';
+import type { TenantRuns } from '../leader/tenant-runs.js';
+import type { TenantMember } from '../tenant-member.js';
+import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
+
+/** Purges the full-text indexes of all tenants of a led group, one at a time. Resolves to why words may be left. */
+export async function eraseFullText(
+  { node, replicas }: TenantMember,
+  { lanes, runs }: { readonly lanes: Lanes; readonly runs: TenantRuns },
+  group: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { directory } = await replicas.exact(node, group, signal);
+  const missed = [];
+  for (const [key] of directory.all()) {
+    signal.throwIfAborted();
+    runs.checkLeads(group);
+    const reason = await purge(lanes, { group, key });
+    if (reason !== undefined) missed.push(`${tenantName(key)}: ${reason}`);
+  }
+  return (
+    missed[0] &&
+    `deleted words may remain in the full-text indexes of ${missed.length} of its tenants, such as ${missed[0]}`
+  );
+}
+
+/** Rejects if the leader could not take a call, and resolves to the reason if the tenant has refused it. */
+async function purge(lanes: Lanes, place: Place): Promise<string | undefined> {
+  const found = await new Promise<Uint8Array | undefined>((answer, fail) =>
+    lanes.read(place, {
+      caller: undefined,
+      calls: [HAS_FULL_TEXT],
+      needsNoSchema: true,
+      isWanted: () => true,
+      answer,
+      fail,
+    }),
+  );
+  if (isReturned(found as Uint8Array) && settle(found as Uint8Array) === false) return undefined;
+  const purged = await new Promise<Uint8Array>((answer, fail) =>
+    lanes.write(place, {
+      request: { session: undefined, answer, fail },
+      task: { kind: 'calls', caller: undefined, calls: [PURGE_FULL_TEXT] },
+    }),
+  );
+  try {
+    const [left] = settle(outcomeIn(purged)) as string[];
+    return left && `${shown(left)} has the option secure-delete, and not its own content; run its command rebuild`;
+  } catch (error) {
+    return toFlotillaError(error).message;
+  }
+}
+
+/** The reverse of `resultOf`, for one call. */
+function outcomeIn(result: Uint8Array): Uint8Array {
+  const { answer } = decodeAnswer(decodeSessionResult(result));
+  const reply = answer.kind === 'call' ? decodeReply(answer.result) : undefined;
+  invariant(reply?.kind === 'outcomes', 'a command is answered with its outcome');
+  return reply.outcomes[0] as Uint8Array;
+}

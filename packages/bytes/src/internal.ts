@@ -6,3 +6,4 @@ export { addressParts, isLocalScheme } from './address-parts.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { fromHex, utf8Decode } from './text.js';
 export { inThisRealm } from './this-realm.js';
+export { withoutZeroRuns } from './zero-runs.js';

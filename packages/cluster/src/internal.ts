@@ -59,7 +59,7 @@ export { regainLeadership } from './control-plane/regain-leadership.js';
 export { ChunkReader } from './host/async/chunk-reader.js';
 export { encodeJointEnvelope } from './host/session/joint-envelope.js';
 export { decodeSessionResult, okResult } from './host/session/session-result.js';
-export type { RunningAhead } from './host/running-ahead.js';
+export type { PartialSnapshots, RunningAhead } from './host/running-ahead.js';
 export { resultKnownTo } from './host/session/session-state-machine.js';
 export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';

@@ -14,6 +14,7 @@ import {
   union,
   utf8,
   varint,
+  withoutZeroRuns,
 } from '@flotilla/bytes/internal';
 import { type KeyspaceMove, VSHARD_COUNT } from '@flotilla/routing';
 import { KEYSPACE_MOVES } from '@flotilla/routing/internal';
@@ -30,8 +31,10 @@ export const FIRST_BACKUP_VERSION = 1;
 export const EXPIRY_BACKUP_VERSION = 2;
 /** The version that release 0.7 reads. It cannot hold tenants. */
 export const KEYSPACES_BACKUP_VERSION = 3;
-/** The highest version that this build reads. Only a cluster with tenants gets it. */
-export const BACKUP_VERSION = 4;
+/** The version that release 0.8 reads. Only a cluster with tenants gets it, or a later one. */
+export const TENANTS_BACKUP_VERSION = 4;
+/** The highest version that this build reads. The pages of its tenants lack their runs of zeros. */
+export const BACKUP_VERSION = 5;
 /** The first eight bytes of a backup. */
 export const BACKUP_MAGIC = 'FLOTBACK';
 /** Magic, version, and a checksum of both: the same in all versions. */
@@ -42,7 +45,7 @@ export const BLOCK_HEAD_BYTES = 5;
 export const BLOCK_BYTES_MAX = 4_194_304;
 
 /** The tags of the blocks. Never change or reuse one. */
-export const BlockKind = { Cluster: 1, Group: 2, Pairs: 3, GroupEnd: 4, End: 5, Tenant: 6 } as const;
+export const BlockKind = { Cluster: 1, Group: 2, Pairs: 3, GroupEnd: 4, End: 5, Tenant: 6, PackedPages: 7 } as const;
 
 const CLUSTER_ID_BYTES = 16;
 const TEXT_BYTES_MAX = 256;
@@ -140,4 +143,10 @@ export const TENANT_BLOCK: Codec<TenantBlock> = /* @__PURE__ */ union('block of 
   end: [2, { size: varint, record: rest }],
   damaged: [3, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
   laterPair: [4, { key: /* @__PURE__ */ blob(), expiresAt: varint, value: rest }],
+});
+
+/** The content of a block of kind `PackedPages`, which stands for a `Tenant` block of the kind `pages`. */
+export const PACKED_PAGES: Codec<{ readonly page: number; readonly bytes: Uint8Array }> = /* @__PURE__ */ struct({
+  page: varint,
+  bytes: /* @__PURE__ */ withoutZeroRuns(BLOCK_BYTES_MAX),
 });

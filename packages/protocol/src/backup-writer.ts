@@ -14,7 +14,9 @@ import {
   HEAD,
   KEYSPACES_BACKUP_VERSION,
   preambleChecksum,
+  PACKED_PAGES,
   TENANT_BLOCK,
+  TENANTS_BACKUP_VERSION,
   type TenantBlock,
 } from './backup-format.js';
 
@@ -34,9 +36,12 @@ export class BackupWriter {
   readonly withExpiry: boolean;
   #length = 0;
   #checksum = 0;
+  readonly #packsPages: boolean;
 
-  constructor(withExpiry: boolean = false) {
+  /** @param packsPages Whether it leaves out runs of zeros, which release 0.8 cannot read */
+  constructor(withExpiry: boolean = false, packsPages: boolean = false) {
     this.withExpiry = withExpiry;
+    this.#packsPages = packsPages;
   }
 
   /** The current position, for `rewind`. */
@@ -55,7 +60,8 @@ export class BackupWriter {
     if (this.#length > 0) return this.#block(BlockKind.Cluster, encode(HEAD, head));
     const lowest = this.withExpiry ? EXPIRY_BACKUP_VERSION : FIRST_BACKUP_VERSION;
     const ofKeys = head.keyspaces === undefined ? lowest : KEYSPACES_BACKUP_VERSION;
-    const preamble = encodePreamble(head.hasTenants === true ? BACKUP_VERSION : ofKeys);
+    const ofTenants = this.#packsPages ? BACKUP_VERSION : TENANTS_BACKUP_VERSION;
+    const preamble = encodePreamble(head.hasTenants === true ? ofTenants : ofKeys);
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
     return concat([preamble, this.#block(BlockKind.Cluster, encode(HEAD, head))]);
@@ -72,6 +78,8 @@ export class BackupWriter {
   }
 
   tenant(block: TenantBlock): Uint8Array {
+    if (block.kind === 'pages' && this.#packsPages)
+      return this.#block(BlockKind.PackedPages, encode(PACKED_PAGES, block));
     return this.#block(BlockKind.Tenant, encode(TENANT_BLOCK, block));
   }
 

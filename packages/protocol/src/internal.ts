@@ -236,5 +236,5 @@ export {
 export { encodeParts, END as VALUE_END, type IndexBounds } from './index-values.js';
 export { STATE_CALL } from './call-batch.js';
 export { encodeCallOnceRequest, IDEMPOTENCY_KEY_PATTERN, type KeyedCall } from './request-lane.js';
-export { TENANT_BLOCK, type TenantBlock } from './backup-format.js';
+export { PACKED_PAGES, TENANT_BLOCK, TENANTS_BACKUP_VERSION, type TenantBlock } from './backup-format.js';
 export { type BackupTenants, TenantTally } from './backup-summary.js';

@@ -23,7 +23,7 @@ export function threadCountsFor(memoryBytes: number | undefined, cores: number =
   return { usual: Math.min(most, THREADS.usualMax, cores + THREADS.beyondCores), most };
 }
 
-/** How many tenants stay open without threads. @param folder Any that may be read */
+/** How many tenants stay open. @param folder Any that may be read */
 export function openTenantsMax(folder: string): number {
   const wanted = OPEN.most * OPEN.descriptorsEach;
   const descriptors = Math.min(wanted, statedDescriptors() ?? freeDescriptors(folder, wanted));

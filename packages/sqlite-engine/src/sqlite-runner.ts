@@ -79,7 +79,7 @@ export class SqliteRunner implements TenantRunner {
     this.#closeUnused();
     if (this.blocks) return void (this.#engine.openMax = openTenantsMax(this.#scratch));
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
-    const found = await this.#pool.start();
+    const found = await this.#pool.start(openTenantsMax(this.#scratch));
     for (const kind of ['commands', 'queries'] as const) {
       for (const [name, run] of Object.entries(this.#functions[kind])) {
         const text = found[kind].get(name);

@@ -1,8 +1,10 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { until } from '@flotilla/fleet';
 import { copyOfTenant } from '@flotilla/tenants/internal';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { tenantCluster } from './tenant-cluster.js';
 
 const PATIENT = { timeoutMs: 100_000 };
@@ -95,6 +97,29 @@ test('a snapshot from a damaged copy does not replace the last good one', async 
   await until('it is mended', async () => (await members[0]!.of('idle').texts())[0] === 'precious', {
     retryErrors: true,
   });
+});
+
+test('a member that returns gets only the tenants that have changed, and none of their zeros', async () => {
+  const { members, start, filesOf, client } = await tenantCluster(3, { numGroups: 1 });
+  const changed = Array.from({ length: 40 }, (_, at) => `changed-${at}`);
+  await members[0]!.of('idle', PATIENT).fill(2_000);
+  await Promise.all(['removed', ...changed].map((key) => members[0]!.of(key, PATIENT).add('x')));
+  await until('all have them', () => ['idle', 'removed', ...changed].every((key) => areEqual(filesOf(key))));
+  await members[2]!.stop();
+  await Promise.all(['new', ...changed].map((key) => members[0]!.of(key, PATIENT).add('y')));
+  await members[0]!.remove('removed');
+  // The entries that the third lacks leave the log.
+  await client.admin.erase();
+  const sockets: Socket[] = [];
+  const note = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', note);
+  onTestFinished(() => void unsubscribe('net.server.socket', note));
+  await start(2);
+  await until('it has caught up', () => ['idle', 'new', ...changed].every((key) => areEqual(filesOf(key))));
+  await until('it has no removed tenant', () => filesOf('removed').length === 0);
+  // The changed files take 640 KiB, and the idle one over 4 MiB.
+  const bytes = sockets.reduce((sum, { bytesRead, bytesWritten }) => sum + bytesRead + bytesWritten, 0);
+  expect([bytes > 10_000, bytes < 200_000]).toEqual([true, true]);
 });
 
 test('if all copies are damaged, none replaces another, only that tenant stops, and a file can replace it', async () => {

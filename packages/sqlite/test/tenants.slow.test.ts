@@ -267,7 +267,9 @@ test('an erasure leaves no deleted row in any file, also an open one, and after 
   }
   for (const [kind, options] of ['', ", content=''", ', content=notes, content_rowid=id'].entries()) {
     const [tenant, row] = [members[0]!.of(`words-${kind}`), "1, 'a secretword'"];
-    await tenant.run(`CREATE VIRTUAL TABLE "my words" USING fts5(text${options})`);
+    await tenant.run(
+      `CREATE VIRTUAL TABLE "my words" USING fts5(text${options}); CREATE VIRTUAL TABLE terms USING fts5vocab("my words", row)`,
+    );
     await tenant.run(`INSERT INTO "my words" (rowid, text) VALUES (${row}), (2, 'kept')`);
     await tenant.run(
       kind === 0

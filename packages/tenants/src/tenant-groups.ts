@@ -27,7 +27,7 @@ export function tenantGroups(options: TenantOptions): TenantGroups {
   const { disk, runner } = options;
   const replicas = new Replicas();
   const wrap = (keys: KvStateMachine, group: number): SessionStateMachine => {
-    const tenants = new TenantMachine(keys, disk, (path) => runner.release(path));
+    const tenants = new TenantMachine(keys, disk, (path) => runner.release(path), replicas.bases);
     const sessions = new SessionStateMachine(tenants);
     replicas.add(group, { tenants, sessions });
     return sessions;

@@ -122,6 +122,7 @@ export class TenantHandler implements CallHandler {
       await node.readIndex(group, { signal });
       return parts.copies.answer(replicas.require(group), question);
     });
+    replicas.bases.start(node, (group) => replicas.find(group)?.base ?? 0);
     const unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
     registerMetrics(member, parts);
     this.#accepted.resolve(deploys.start(this.#options.client).then(() => void (this.#isAnnounced = true)));
@@ -197,6 +198,7 @@ async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> 
     void parts.deploys.refresh();
     parts.lanes.shorten();
     fitness.check();
+    parts.runs.checkAhead();
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();

@@ -75,7 +75,11 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   let source = await sourceOf(options, 0);
   // Servers that can find a moment may reach a higher level at any time.
   const writer = new BackupWriter(
-    source.exactness === 'exact' || hasTenants(source.answers) || source.answers.some(mayHaveExpiringKeys),
+    source.exactness === 'exact' ||
+      hasTenants(source.answers) ||
+      source.answers.some((answer) => hasLevel(answer, FeatureLevel.keyExpiry)),
+    // Until then, the cluster may go back to release 0.8, which must be able to restore it.
+    source.answers.some((answer) => hasLevel(answer, FeatureLevel.packedPages)),
   );
   const start = writer.mark;
   for (let lostMoments = 0, lostReplicas = 0; ;) {
@@ -164,8 +168,8 @@ function hasTenants(answers: readonly NodeAnswer[]): boolean {
   );
 }
 
-function mayHaveExpiringKeys(answer: NodeAnswer): boolean {
-  return answer.reachable && (answer.report.clusterLevel ?? 1) >= FeatureLevel.keyExpiry;
+function hasLevel(answer: NodeAnswer, level: number): boolean {
+  return answer.reachable && (answer.report.clusterLevel ?? 1) >= level;
 }
 
 async function writeGroups(

@@ -7,6 +7,8 @@
 export interface RunningAhead {
   /** Pins the state as of the last command. Returns the function that stores it, as `checkpoint` would. */
   pinCheckpoint(): (record: Uint8Array) => Promise<void>;
+  /** Present if a snapshot for a peer may leave out what that peer has. */
+  readonly partialSnapshots?: PartialSnapshots | undefined;
   /** True while it keeps files that only a replay needs. */
   readonly wantsCheckpoint: boolean;
   /** True while its disk has little room. The logs of many groups could otherwise fill that. */
@@ -17,4 +19,15 @@ export interface RunningAhead {
   readonly unfitLeaders: readonly number[];
   /** The most entries that it should get in one turn, since a short one may stand for much work. */
   readonly entriesPerTurn: number;
+}
+
+/**
+ * A **base** says how much of the history a replica has, in the machine's own count; 0 is nothing. A snapshot since a
+ * base serves any replica with that base or a higher one.
+ */
+export interface PartialSnapshots {
+  /** Asks a peer. Never rejects: the base of one that does not answer is 0. */
+  baseOf(peer: number): Promise<number>;
+  /** While `pin` runs, the machine's `snapshot` gives one since that base. */
+  since<T>(base: number, pin: () => T): T;
 }

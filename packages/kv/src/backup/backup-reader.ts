@@ -18,7 +18,9 @@ import {
   preambleChecksum,
   readStoredPairs,
   type StoredPair,
+  PACKED_PAGES,
   TENANT_BLOCK,
+  TENANTS_BACKUP_VERSION,
   type TenantBlock,
 } from '@flotilla/protocol/internal';
 
@@ -59,7 +61,7 @@ interface Block {
 export async function* backupParts(chunks: AsyncIterable<Uint8Array>, name: string): BackupParts {
   const bytes = new BackupBytes(chunks, name);
   try {
-    return yield* parts(bytes, (await bytes.preamble()) === BACKUP_VERSION);
+    return yield* parts(bytes, (await bytes.preamble()) >= TENANTS_BACKUP_VERSION);
   } catch (error) {
     if (error instanceof MalformedBytes) throw bytes.damaged(error.message);
     throw error;
@@ -101,8 +103,9 @@ async function* parts(bytes: BackupBytes, hasTenants: boolean): BackupParts {
         open.last = pair.key;
       }
       yield { kind: 'pairs', pairs };
-    } else if (kind === BlockKind.Tenant && open !== undefined && hasTenants) {
-      const block = decode(TENANT_BLOCK, content);
+    } else if ((kind === BlockKind.Tenant || kind === BlockKind.PackedPages) && open !== undefined && hasTenants) {
+      const block: TenantBlock =
+        kind === BlockKind.Tenant ? decode(TENANT_BLOCK, content) : { kind: 'pages', ...decode(PACKED_PAGES, content) };
       const isInFile = open.tenant === 'begin' || open.tenant === 'pages';
       if (!isInFile && (block.kind === 'pages' || block.kind === 'end')) throw bytes.damaged('pages of no tenant');
       open.tenant = block.kind;

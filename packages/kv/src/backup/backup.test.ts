@@ -170,7 +170,7 @@ describe('a backup', () => {
 
   test('a newer version and a foreign file are reported as such, not as damage', async () => {
     const later = whole(blocks());
-    later[8] = 5;
+    later[8] = 6;
     expect(await refusal(later)).toBe('StorageCorrupt');
     new DataView(later.buffer).setUint32(12, crc32c(later, 0, 0, 12), true);
     expect(await refusal(later)).toBe('IncompatibleVersion');

@@ -40,11 +40,16 @@ export function checkIterations(database: NativeDatabase, errors: IterationError
 
 /** SQLite refuses this call without noting an error, so the runtime throws the message of the last statement. */
 function lastMessageOf(database: NativeDatabase): string {
+  // The stack of that error would cost more than a small query.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     database.function(TOO_LONG_NAME, {}, () => null);
     return '';
   } catch (error) {
     return (error as Error).message;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
 

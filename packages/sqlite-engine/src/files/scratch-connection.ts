@@ -1,4 +1,4 @@
-import { linkSync, writeFileSync } from 'node:fs';
+import { constants, copyFileSync, linkSync, writeFileSync } from 'node:fs';
 import { invariant } from '@flotilla/errors';
 import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal';
 import type { DiskFile } from '@flotilla/storage/internal';
@@ -9,12 +9,16 @@ import { PlainConnection } from '../connection/plain-connection.js';
 import { type Committed, committedSince, type WalPosition } from './wal-frames.js';
 
 /**
- * In exclusive mode a WAL needs no shared memory. The timeout is for another thread that is just closing the file.
- * Freed pages would keep deleted rows.
+ * In exclusive mode a WAL needs no shared memory. Freed pages would keep deleted rows.
  */
-const SETUP = `PRAGMA busy_timeout = 5000; PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF;
+const SETUP = `PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF;
   PRAGMA wal_autocheckpoint = 0; PRAGMA secure_delete = ON; PRAGMA foreign_keys = ON`;
 const NEW_FILE = `PRAGMA page_size = ${PAGE_BYTES}; PRAGMA journal_mode = WAL`;
+/** For another thread that is just closing the file. */
+const WAIT = 'PRAGMA busy_timeout = 5000';
+
+/** What to do about a lock of another connection: wait for it, fail at once, or avoid it by opening a copy. */
+export type IfLocked = 'wait' | 'fail' | 'copy';
 
 /**
  * A connection that reads a tenant's file, and never writes it: all that it commits stays in a WAL of its own. To undo
@@ -35,18 +39,21 @@ export class ScratchConnection implements Disposable {
    * @param link A free path on the same disk
    * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
    */
-  constructor(source: string | Uint8Array | undefined, link: string, pagesMax: number) {
+  constructor(source: string | Uint8Array | undefined, link: string, pagesMax: number, ifLocked: IfLocked = 'wait') {
     this.#pagesMax = pagesMax;
     const path = typeof source === 'string' ? source : undefined;
     let connection: PlainConnection | undefined;
     try {
-      if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
+      if (path !== undefined && ifLocked === 'copy')
+        onDisk('copy', path, () => copyFileSync(path, link, constants.COPYFILE_FICLONE));
+      else if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
       else if (source !== undefined) onDisk('write', link, () => writeFileSync(link, source, { mode: 0o600 }));
       connection = this.connection = new PlainConnection(
         path ?? link,
         onDisk('open', link, () => openWithNumberedParameters(link)),
       );
       connection.checksRecursion = true;
+      if (ifLocked === 'wait') connection.ownScript(WAIT);
       // Setting the limit reads the file, which opens the WAL.
       connection.ownScript(`${SETUP}; ${source === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
       // It may read the file, which must be locked first.

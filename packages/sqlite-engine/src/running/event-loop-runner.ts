@@ -1,7 +1,7 @@
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { Run } from '@flotilla/tenants/internal';
 import { hasMoreChunks, HeldChanges } from './held-changes.js';
-import type { EngineRun } from './tenant-engine.js';
+import type { EngineRun } from './engine-run.js';
 
 /** After this much work, messages and timers get their turn (ms). */
 const SLICE_MS = 8;

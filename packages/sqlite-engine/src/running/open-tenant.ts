@@ -14,8 +14,9 @@ import {
   type RunOrder,
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
+import { resultCodeOf } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
-import { ScratchConnection } from '../files/scratch-connection.js';
+import { type IfLocked, ScratchConnection } from '../files/scratch-connection.js';
 import { remainsAmong } from '../files/undone-rows.js';
 import { clearUnusedSpace } from '../files/unused-space.js';
 import { hardPagesMax } from './size-limit.js';
@@ -26,6 +27,10 @@ const WAL_BYTES_MAX = 4 * 1_048_576;
 const PAGES = { cache: 500, connection: 50 };
 /** SQLite takes at least about this long to read a page and go through its rows (ms). */
 const PAGE_READ_MS = 0.002;
+
+/** A file of up to 32 MiB is copied in less time than a call that counts as slow. */
+const COPIED_PAGES_MAX = 8_192;
+const SQLITE_BUSY = 5;
 
 /** A small file that is in use is checked this often (ms). */
 const RECHECK_MS = 100;
@@ -45,7 +50,10 @@ export class OpenTenant implements Disposable {
   readonly #scratch: ScratchConnection;
   /** While it is small. A large one has them in its second file. */
   readonly #checksums = new PageChecksums();
+  /** The size of its copy of the file, if it has one. */
+  readonly #copiedBytes: number = 0;
   #mustReopen = false;
+  #hasCache = true;
   #checkedAt: number;
   readonly #hardPagesMax: number;
 
@@ -59,7 +67,20 @@ export class OpenTenant implements Disposable {
     this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
     // The check has just read the file.
     const source = needsCopy === true ? SMALL_FILE.subarray(0, this.#shape.pages * PAGE_BYTES) : record && paths.file;
-    this.#scratch = new ScratchConnection(source, link, this.#hardPagesMax);
+    const open = (ifLocked: IfLocked): ScratchConnection =>
+      new ScratchConnection(source, link, this.#hardPagesMax, ifLocked);
+    try {
+      this.#scratch = open(this.mayBeCopied ? 'fail' : 'wait');
+    } catch (error) {
+      if (!this.mayBeCopied || resultCodeOf((error as Error).cause) !== SQLITE_BUSY) throw error;
+      this.#scratch = open('copy');
+      this.#copiedBytes = this.#shape.pages * PAGE_BYTES;
+    }
+  }
+
+  /** Whether another thread can do without its file, while the thread that has locked it runs a slow call. */
+  get mayBeCopied(): boolean {
+    return this.#shape.pages <= COPIED_PAGES_MAX;
   }
 
   limitGrowth(pages: number): void {
@@ -72,11 +93,17 @@ export class OpenTenant implements Disposable {
 
   /** About as much memory as it may come to take, in pages. */
   get weight(): number {
-    return PAGES.connection + Math.min(this.#shape.pages, PAGES.cache);
+    return PAGES.connection + (this.#hasCache ? Math.min(this.#shape.pages, PAGES.cache) : 0);
   }
 
-  get walBytes(): number {
-    return this.#scratch.walBytes;
+  dropCache(): void {
+    this.connection.ownScript('PRAGMA shrink_memory');
+    this.#hasCache = false;
+  }
+
+  /** What it takes on the disk beside the tenant's file. */
+  get diskBytes(): number {
+    return this.#scratch.walBytes + this.#copiedBytes;
   }
 
   get isSpent(): boolean {
@@ -132,6 +159,7 @@ export class OpenTenant implements Disposable {
 
   /** SQLite may read a page long after the opening. @throws {FlotillaError} StorageCorrupt */
   checkBeforeRun(nowMs: number): void {
+    this.#hasCache = true;
     if (this.#tenant.needsCopy === true) return;
     if (this.stamp === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
     this.#checkFile();

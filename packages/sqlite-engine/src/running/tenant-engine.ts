@@ -1,13 +1,9 @@
-import { invariant, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import {
-  type ChangedFile,
-  ChangeEncoder,
-  type Chunk,
   type FileShape,
   type LoadOrder,
-  type Run,
   type RunOrder,
   tenantName,
   type VacuumOrder,
@@ -15,9 +11,12 @@ import {
 import type { Migration } from '../migrations/migration-files.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { migratedInMemory } from './empty-database.js';
+import { type EngineRun, NO_CHANGE, runOf } from './engine-run.js';
 import { loadFile, vacuumFile } from './loaded-file.js';
 import { OpenTenant } from './open-tenant.js';
+import { OpenTenants } from './open-tenants.js';
 import { BATCH, type Batch, runBatch } from './run-batch.js';
+import { SharedRuns } from './shared-runs.js';
 import { isFull } from './size-limit.js';
 import { outcomeWhenFull, type TenantFunctions } from './tenant-calls.js';
 import { TenantMigrations } from './tenant-migrations.js';
@@ -28,11 +27,6 @@ export interface EngineSettings {
   /** Begins the paths of its temporary files. */
   readonly scratch: string;
   readonly pagesMax: number;
-}
-
-/** A `Run` whose calls block. */
-export interface EngineRun extends Omit<Run, 'nextChunk'> {
-  nextChunk(): Chunk;
 }
 
 /** The caches of the open tenants take at most 64 MiB together. */
@@ -47,16 +41,19 @@ export class TenantEngine {
   readonly migrations: TenantMigrations;
   /** How many tenants it keeps open. */
   openMax: number = 1;
+  /** Its part of the member's memory and disk for those. It is below 1 in a thread. */
+  share: number = 1;
   readonly #settings: EngineSettings;
   readonly #functions: TenantFunctions;
   readonly #runtime: Runtime;
-  /** By path, the least recently used first. One that is in a run is not among them. */
-  readonly #open = new Map<string, { readonly tenant: OpenTenant; readonly usedAt: number }>();
+  /** One that is in a run is not among them. */
+  readonly #open = new OpenTenants();
+  readonly #shared: SharedRuns;
   /** The paths of the runs whose tenants may stay open afterwards. */
   readonly #running = new Set<string>();
-  #weight = 0;
-  #walBytes = 0;
-  #walBytesMax = Infinity;
+  /** In a thread: the connection of the last run, if another thread could not copy its file. */
+  #largeName: string | undefined;
+  #diskBytesMax = Infinity;
   #links = 0;
   /** Stands for all missing tenants in queries, which cannot change it. There is one for each schema. */
   readonly #empty = new Map<number, PlainConnection>();
@@ -66,6 +63,7 @@ export class TenantEngine {
     this.#settings = settings;
     this.#functions = functions;
     this.#runtime = runtime;
+    this.#shared = new SharedRuns(() => this.#newPath(), settings.pagesMax);
   }
 
   /**
@@ -78,6 +76,7 @@ export class TenantEngine {
    * @param begin See `Batch`
    */
   run(order: RunOrder, begin: Batch['begin'] = () => () => false): EngineRun {
+    this.#closeLargeBefore(connectionNameOf(order));
     for (let callsMax = Infinity; ;) {
       let present = -1;
       const batch = { order, callsMax, functions: this.#functions, runtime: this.#runtime };
@@ -111,7 +110,9 @@ export class TenantEngine {
     const { order } = batch;
     const { kind, key, record, mustMigrate, stamp } = order;
     const path = connectionNameOf(order);
-    this.#walBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
+    this.#diskBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
+    const shared = this.#open.has(path) ? undefined : this.#shared.run(batch, this.openMax);
+    if (shared !== undefined) return shared;
     const tenant = this.#take(order);
     let isSettled = false;
     const end = (): void => {
@@ -159,8 +160,9 @@ export class TenantEngine {
 
   /** See `TenantRunner`. */
   load(order: LoadOrder | VacuumOrder): EngineRun {
-    this.#evict(this.openMax - 1);
-    const target = `${this.#settings.scratch}${this.#links++}`;
+    this.#closeLargeBefore(undefined);
+    this.#shrinkTo(this.openMax - 1);
+    const target = this.#newPath();
     const changed = 'record' in order ? vacuumFile(order, target) : loadFile(order, this.migrations, target);
     return runOf(changed, () => undefined);
   }
@@ -169,83 +171,52 @@ export class TenantEngine {
   release(start: string): void {
     if (start === '') this.#closeEmpty();
     for (const path of this.#running) if (path.startsWith(start)) this.#running.delete(path);
-    for (const path of this.#open.keys()) if (path.startsWith(start)) this.#remove(path)?.[Symbol.dispose]();
+    this.#open.close((name) => name.startsWith(start));
+    this.#shared.close();
   }
 
   /** Closes the tenants that were last used before that time. */
   closeUnusedSince(time: number): void {
-    for (const [path, { usedAt }] of this.#open) if (usedAt < time) this.#remove(path)?.[Symbol.dispose]();
+    this.#open.close((_name, usedAt) => usedAt < time);
+    this.#shared.close();
+  }
+
+  /** Whether the tenant of an order has a connection that waits for its next run. */
+  isOpen(order: RunOrder): boolean {
+    return this.#open.has(connectionNameOf(order));
   }
 
   /** A connection whose last change was not applied, or that has missed one, has another stamp. */
   #take(order: RunOrder): OpenTenant {
-    const known = this.#remove(connectionNameOf(order));
+    const known = this.#open.take(connectionNameOf(order));
     if (known !== undefined && known.stamp === order.record?.stamp) return known;
     known?.[Symbol.dispose]();
-    const { scratch, pagesMax } = this.#settings;
-    this.#evict(this.openMax - 1);
-    return new OpenTenant(order, `${scratch}${this.#links++}`, pagesMax, this.#runtime.now());
+    this.#shrinkTo(this.openMax - 1);
+    return new OpenTenant(order, this.#newPath(), this.#settings.pagesMax, this.#runtime.now());
   }
 
-  #keep(path: string, tenant: OpenTenant): void {
-    invariant(!this.#open.has(path), 'a thread has one connection to a file');
-    this.#open.set(path, { tenant, usedAt: this.#runtime.now() });
-    this.#weight += tenant.weight;
-    this.#walBytes += tenant.walBytes;
-    this.#evict(this.openMax);
+  #keep(name: string, tenant: OpenTenant): void {
+    this.#open.add(name, tenant, this.#runtime.now());
+    if (this.share < 1 && !tenant.mayBeCopied) this.#largeName = name;
+    this.#shrinkTo(this.openMax);
   }
 
-  #evict(countMax: number): void {
-    for (const path of this.#open.keys()) {
-      if (this.#open.size <= countMax && this.#weight <= WEIGHT_MAX && this.#walBytes <= this.#walBytesMax) return;
-      this.#remove(path)?.[Symbol.dispose]();
-    }
+  #shrinkTo(count: number): void {
+    this.#open.shrinkTo({ count, weight: this.share * WEIGHT_MAX, diskBytes: this.share * this.#diskBytesMax });
   }
 
-  #remove(path: string): OpenTenant | undefined {
-    const { tenant } = this.#open.get(path) ?? {};
-    this.#open.delete(path);
-    this.#weight -= tenant?.weight ?? 0;
-    this.#walBytes -= tenant?.walBytes ?? 0;
-    return tenant;
+  /** The next run may be slow, and no other thread could have that tenant meanwhile. */
+  #closeLargeBefore(next: string | undefined): void {
+    if (this.#largeName !== undefined && this.#largeName !== next) this.#open.take(this.#largeName)?.[Symbol.dispose]();
+    this.#largeName = undefined;
+  }
+
+  #newPath(): string {
+    return `${this.#settings.scratch}${this.#links++}`;
   }
 }
 
 /** It begins with the path of the tenant's file, so that `release` also closes a copy. */
 export function connectionNameOf({ paths, needsCopy }: RunOrder): string {
   return needsCopy === true ? `${paths.file} copy` : paths.file;
-}
-
-const NO_CHANGE: EngineRun = {
-  outcomes: [],
-  first: undefined,
-  writtenPages: 0,
-  nextChunk() {
-    throw new Error('a run without a change has no chunks');
-  },
-  [Symbol.dispose]: () => undefined,
-};
-
-/** @param encoded Called after the last chunk, with the new shape of the file if it differs at all */
-function runOf(changed: ChangedFile & Disposable, encoded: (after: FileShape | undefined) => void): EngineRun {
-  try {
-    const encoder = new ChangeEncoder(changed);
-    const first = encoder.next();
-    const isSame = first.after !== undefined && !encoder.hasChanged;
-    const noted = (chunk: Chunk): Chunk => {
-      if (chunk.after !== undefined) encoded(isSame ? undefined : chunk.after);
-      return chunk;
-    };
-    noted(first);
-    return {
-      outcomes: [],
-      first: isSame ? undefined : first,
-      writtenPages: changed.written.length,
-      nextChunk: () => noted(encoder.next()),
-      [Symbol.dispose]: () => changed[Symbol.dispose](),
-    };
-  } catch (error) {
-    changed[Symbol.dispose]();
-    throw error;
-  }
 }

@@ -5,7 +5,8 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Chunk, RunOrder } from '@flotilla/tenants/internal';
 import { hasMoreChunks } from '../running/held-changes.js';
-import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
+import type { EngineRun } from '../running/engine-run.js';
+import { TenantEngine } from '../running/tenant-engine.js';
 import { importModule } from './imported-module.js';
 import { type Answer, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
 
@@ -18,7 +19,8 @@ const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaErr
 async function serve(settings: ThreadSettings): Promise<void> {
   const { functions, digest } = await importModule(settings.module, settings.startedAtMs);
   const engine = new TenantEngine(settings, functions, systemRuntime);
-  const { shared } = settings;
+  const { shared, openMax, share } = settings;
+  Object.assign(engine, { openMax, share });
   const beginCall = (index: number): (() => boolean) => {
     Atomics.store(shared, SHARED.running, index + 1);
     return () => Atomics.load(shared, SHARED.interrupted) === index + 1;
@@ -31,21 +33,23 @@ async function serve(settings: ThreadSettings): Promise<void> {
     }
   };
   let open: EngineRun | undefined;
-  const begin = (run: EngineRun): void => {
+  const begin = (run: EngineRun, order?: RunOrder): void => {
     const { outcomes, first, writtenPages, runMs } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
-    answer({ value: { outcomes, first, writtenPages, runMs } }, first);
+    const isKept = order !== undefined && (open === run || engine.isOpen(order));
+    answer({ value: { outcomes, first, writtenPages, runMs, isKept } }, first);
   };
   port.on('message', (message: Question | Notice) => {
     if (message.kind === 'release') {
       engine.release(message.path);
       return void Atomics.sub(shared, SHARED.releasesLeft, 1);
     }
+    if (message.kind === 'closeUnused') return engine.closeUnusedSince(systemRuntime.now() - message.forMs);
     if (message.kind === 'end') return open?.[Symbol.dispose]();
     try {
-      if (message.kind !== 'nextChunk')
-        return begin(message.kind === 'run' ? runCalls(message.order) : engine.load(message.order));
+      if (message.kind === 'run') return begin(runCalls(message.order), message.order);
+      if (message.kind === 'load') return begin(engine.load(message.order));
       const chunk = (open as EngineRun).nextChunk();
       answer({ value: chunk }, chunk);
     } catch (error) {

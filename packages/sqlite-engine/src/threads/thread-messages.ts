@@ -8,6 +8,9 @@ export interface ThreadSettings extends EngineSettings {
   readonly module: string | undefined;
   /** When its member started, in ms since 1970. */
   readonly startedAtMs: number;
+  /** See `TenantEngine`. */
+  readonly openMax: number;
+  readonly share: number;
   /** Shared memory, since a thread reads no message during a run. See `SHARED`. */
   readonly shared: Int32Array;
 }
@@ -29,7 +32,10 @@ export type Question =
   | { readonly kind: 'nextChunk' };
 
 /** These get no answer. `end` is for a run whose first chunk is not its last; any other ends with its answer. */
-export type Notice = { readonly kind: 'end' } | { readonly kind: 'release'; readonly path: string };
+export type Notice =
+  | { readonly kind: 'end' }
+  | { readonly kind: 'release'; readonly path: string }
+  | { readonly kind: 'closeUnused'; readonly forMs: number };
 
 export interface Names {
   /** The text of each function, by its name. */
@@ -39,7 +45,10 @@ export interface Names {
   readonly digest: string | undefined;
 }
 
-export type RunAnswer = Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs'>;
+export interface RunAnswer extends Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs'> {
+  /** Whether the thread may keep the tenant open. */
+  readonly isKept: boolean;
+}
 
 /** An error is in its wire form. */
 export type Answer = { readonly value: Names | RunAnswer | Chunk } | { readonly error: Uint8Array };

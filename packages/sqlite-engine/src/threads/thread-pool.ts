@@ -1,5 +1,6 @@
 import { invalidConfig, notReady, shutdown } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
+import { BoundedCache } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Run, RunWatch } from '@flotilla/tenants/internal';
 import type { ThreadCounts } from '../member-limits.js';
@@ -18,8 +19,10 @@ const WATCH_MS = { every: 250, interrupt: 1_000, giveUp: 10_000 };
 const LONG_MS = 2_000;
 /** After a thread has failed to start, no other is tried for this long (ms). */
 const RETRY_MS = 10_000;
+/** So many tenants are known by the thread that has them open. To forget one costs at most a copy of its file. */
+const HOMES_MAX = 1_024;
 
-type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs'>;
+type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs' | 'openMax' | 'share'>;
 
 /** A run for the pool. */
 export interface PoolJob {
@@ -33,8 +36,8 @@ export interface PoolJob {
 
 interface Slot {
   readonly thread: TenantThread;
-  /** The file that it may have open. */
-  path: string | undefined;
+  /** Whether it has had a tenant since it last closed all. */
+  mayHaveFiles: boolean;
   isStarting: boolean;
   job: PoolJob | undefined;
   /** When it last became busy or idle. */
@@ -52,8 +55,8 @@ interface Waiting extends PromiseWithResolvers<Slot> {
  * seconds bring further threads, as far as the member's memory allows.
  * The call with the fewest threads goes first, and a slow one never gets the last idle thread, so quick ones go on.
  *
- * A thread keeps only its last tenant open: SQLite lets one connection of a process have a file, and a busy thread
- * could not close it for another.
+ * A tenant returns to the thread that has it open. SQLite lets one connection of a process have a file, and a busy
+ * thread cannot close it. So if that thread is slow, another opens a copy.
  */
 export class ThreadPool {
   readonly #source: string;
@@ -64,6 +67,9 @@ export class ThreadPool {
   readonly #waiting = new Map<string, Waiting[]>();
   /** The names whose last run was slow. */
   readonly #slow = new Set<string>();
+  /** By path. */
+  readonly #homes = new BoundedCache<string | undefined, Slot>(HOMES_MAX);
+  #openMax = 0;
   readonly #held = new HeldChanges(() => this.#assign());
   readonly #startedAtMs = systemRuntime.wallClock() + 1;
   #timer: Timer | undefined;
@@ -93,8 +99,11 @@ export class ThreadPool {
   /**
    * Starts the usual threads, and resolves to the functions that they have found. A deploy may overwrite the files of
    * the module later.
+   *
+   * @param openMax How many tenants they keep open together
    */
-  async start(): Promise<Names> {
+  async start(openMax: number): Promise<Names> {
+    this.#openMax = openMax;
     const { usual, most } = this.#counts;
     // An import takes far more memory while it runs than afterwards, so a small member does one at a time.
     const [names] = await Promise.all(Array.from({ length: most >= 2 * usual ? usual : 1 }, () => this.#startThread()));
@@ -114,8 +123,12 @@ export class ThreadPool {
     let isOpen = false;
     try {
       job.watch?.checkBeforeRun();
-      slot.path = job.path ?? slot.path;
+      slot.mayHaveFiles = true;
+      const home = this.#homes.get(job.path);
+      if (home !== undefined && home !== slot) home.thread.tell({ kind: 'release', path: job.path as string });
+      this.#homes.delete(job.path);
       const answer = await thread.ask<RunAnswer>(job.question);
+      if (answer.isKept) this.#homes.set(job.path, slot);
       const uncount = this.#held.add(job.name, answer);
       isOpen = hasMoreChunks(answer);
       const end = (): void => {
@@ -132,8 +145,7 @@ export class ThreadPool {
   }
 
   release(path: string): void {
-    for (const slot of this.#slots)
-      if (slot.path?.startsWith(path) === true) slot.thread.tell({ kind: 'release', path });
+    for (const { thread, mayHaveFiles } of this.#slots) if (mayHaveFiles) thread.tell({ kind: 'release', path });
   }
 
   /**
@@ -142,8 +154,9 @@ export class ThreadPool {
    */
   endUnusedSince(time: number): void {
     for (const slot of this.#slots) {
+      if (slot.mayHaveFiles) slot.thread.tell({ kind: 'closeUnused', forMs: systemRuntime.now() - time });
       if (!isIdle(slot) || slot.since >= time) continue;
-      if (slot.path !== undefined) this.release(slot.path);
+      slot.mayHaveFiles = false;
       if (this.#settings.module === undefined || this.#slots.size > this.#counts.usual) this.#end(slot);
     }
     this.#assign();
@@ -159,13 +172,24 @@ export class ThreadPool {
   async #startThread(): Promise<Names> {
     const number = this.#started++;
     const scratch = `${this.#settings.scratch}thread-${number}-`;
-    const thread = new TenantThread(this.#source, { ...this.#settings, scratch, startedAtMs: this.#startedAtMs });
-    const slot: Slot = { thread, path: undefined, isStarting: true, job: undefined, since: 0, interrupted: undefined };
+    const { usual } = this.#counts;
+    // A thread beyond the usual ones is there for slow calls.
+    const openMax = this.#slots.size < usual ? Math.max(1, Math.floor(this.#openMax / usual)) : 1;
+    const own = { scratch, startedAtMs: this.#startedAtMs, openMax, share: 1 / usual };
+    const thread = new TenantThread(this.#source, { ...this.#settings, ...own });
+    const slot: Slot = {
+      thread,
+      mayHaveFiles: false,
+      isStarting: true,
+      job: undefined,
+      since: 0,
+      interrupted: undefined,
+    };
     this.#slots.add(slot);
     try {
       const names = await thread.started;
       // Newer functions would run on the schema of this member's migrations.
-      const isLater = number >= this.#counts.usual;
+      const isLater = number >= usual;
       if (names.digest === undefined ? isLater : names.digest !== (this.#digest ??= names.digest))
         throw invalidConfig('module', 'it, or a file that it imports, may have changed since this member started');
       slot.isStarting = false;
@@ -212,10 +236,11 @@ export class ThreadPool {
       const name = idle.length === 0 ? undefined : this.#nextName(idle.length === 1);
       if (name === undefined) break;
       const queue = this.#waiting.get(name) as Waiting[];
-      const { job, resolve } = queue.shift() as Waiting;
+      const [{ job, resolve }] = queue.splice(this.#firstReady(queue), 1) as [Waiting];
       this.#waiting.delete(name);
       if (queue.length > 0) this.#waiting.set(name, queue);
-      const slot = idle.find(({ path }) => path === job.path) ?? (idle[0] as Slot);
+      const home = this.#homes.get(job.path);
+      const slot = idle.find((each) => each === home) ?? (idle[0] as Slot);
       resolve(Object.assign(slot, { job, since: systemRuntime.now() }));
       this.#timer ??= systemRuntime.setTimer(WATCH_MS.every, () => this.#watch());
     }
@@ -236,14 +261,26 @@ export class ThreadPool {
     const busy = [...this.#slots].filter(({ job }) => job !== undefined);
     const slowSince = systemRuntime.now() - SLOW_MS;
     let next: { readonly name: string; readonly threads: number } | undefined;
-    for (const name of this.#waiting.keys()) {
+    for (const [name, queue] of this.#waiting) {
       const own = busy.filter(({ job }) => job?.name === name);
       const mayBeSlow =
         this.#slow.has(name) || own.length === busy.length || own.some(({ since }) => since < slowSince);
       if (this.#held.isFull(name) || (isForLast && busy.length > 0 && mayBeSlow)) continue;
-      if (own.length < (next?.threads ?? Infinity)) next = { name, threads: own.length };
+      if (own.length < (next?.threads ?? Infinity) && this.#firstReady(queue) >= 0)
+        next = { name, threads: own.length };
     }
     return next?.name;
+  }
+
+  /**
+   * The first run that does not wait for the quick call of the thread that has its tenant open; -1 if there is none.
+   */
+  #firstReady(queue: readonly Waiting[]): number {
+    const slowSince = systemRuntime.now() - SLOW_MS;
+    return queue.findIndex(({ job }) => {
+      const home = this.#homes.get(job.path);
+      return home?.job === undefined || home.since < slowSince || !home.thread.isAlive;
+    });
   }
 
   #watch(): void {

@@ -74,6 +74,10 @@ export class TenantFiles {
     this.#unsynced.add(folder).add(this.folder);
   }
 
+  needSync(paths: readonly string[]): void {
+    for (const path of paths) this.#unsynced.add(path);
+  }
+
   /** The paths that a checkpoint must sync. If it does not, the replica must be opened anew. */
   takeUnsynced(): string[] {
     const paths = [...this.#unsynced];

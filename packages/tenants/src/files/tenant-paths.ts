@@ -1,6 +1,6 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
 import { vshardOfKey } from '@flotilla/routing';
-import { headOfTenant, NO_KEY } from '../format/tenant-record.js';
+import { headOfTenant, isPlainKey, NO_KEY } from '../format/tenant-record.js';
 
 /** The files of one tenant. */
 export interface TenantPaths {
@@ -12,8 +12,10 @@ export interface TenantPaths {
 
 /** @param tenants The folder of all tenants of a group */
 export function pathsOf(tenants: string, key: string): TenantPaths {
-  const folder = `${tenants}/${vshardOfKey(headOfTenant(key))}`;
-  const stem = `${folder}/${fileNameOf(key)}`;
+  // Only the part of a head in braces counts for its vShard.
+  const isPlain = isPlainKey(key);
+  const folder = `${tenants}/${vshardOfKey(isPlain ? key : headOfTenant(key))}`;
+  const stem = `${folder}/${isPlain ? key : fileNameOf(key)}`;
   return { folder, file: `${stem}.sqlite`, checksums: `${stem}.sums` };
 }
 

@@ -1,14 +1,18 @@
 // The snapshot of a group with tenants: its files piece by piece, and then its store. Each frame follows its length.
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { type Codec, decode, list, rest, union, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, decode, list, rest, union, utf8, varint, withoutZeroRuns } from '@flotilla/bytes/internal';
 import { ChunkReader } from '@flotilla/cluster/internal';
 import { malformed, malformedFrame } from '@flotilla/errors/internal';
 import { LARGE_CHANGE, type LargeChange } from './large-change.js';
 
 export type SnapshotFrame =
+  /** The first frame of a snapshot that leaves out files. Its receiver keeps those that it has. */
+  | { readonly kind: 'partial' }
   /** Begins the file of a tenant, perhaps once more. Its pieces follow. */
   | { readonly kind: 'tenant'; readonly key: string }
   | { readonly kind: 'piece'; readonly page: number; readonly bytes: Uint8Array }
+  /** The same, stored without its runs of zeros. */
+  | { readonly kind: 'packedPiece'; readonly page: number; readonly bytes: Uint8Array }
   | { readonly kind: 'tenantEnd'; readonly pages: number }
   /** A part of the file of a large change. */
   | { readonly kind: 'staged'; readonly stamp: number; readonly offset: number; readonly bytes: Uint8Array }
@@ -26,6 +30,8 @@ const FRAME: Codec<SnapshotFrame> = union('frame of a snapshot', {
   tenantEnd: [2, { pages: varint }],
   staged: [3, { stamp: varint, offset: varint, bytes: rest }],
   end: [4, { largeChanges: list(LARGE_CHANGE) }],
+  packedPiece: [5, { page: varint, bytes: withoutZeroRuns(FRAME_BYTES_MAX) }],
+  partial: [6, {}],
 });
 
 /** Frames are gathered into chunks of about this size, since each chunk is one write to the disk. */

@@ -64,8 +64,14 @@ export function headOfTenant(key: string): string {
   return headKeyOf(key === NO_KEY ? undefined : key);
 }
 
+/** Most keys need no escaping, in the store or as the name of a file. */
+export function isPlainKey(key: string): boolean {
+  return /^[a-z0-9-]+$/.test(key);
+}
+
 /** The key in the store. */
 export function storedKeyOfTenant(key: string): string {
+  if (isPlainKey(key)) return `${RECORDS_PREFIX}${key}}`;
   return keyspacePrefix(0) + toOneByteString(utf8Encode(headOfTenant(key)));
 }
 

@@ -40,6 +40,10 @@ import { StuckCalls } from './stuck-calls.js';
 const LONG_RUN_MS = 200;
 /** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
 const AWAITED_CHECK_PAGES_MAX = 65_536;
+/** A tenant with this many changes between two rounds of upkeep is busy. */
+const BUSY_CHANGES = 2;
+/** So many stamps are drawn at a time. */
+const [STAMPS_AT_ONCE, STAMP_BYTES] = [256, 6];
 /** What a delete may add when only the reserve of a disk is left: 4 MiB. */
 const DELETE_IN_RESERVE_PAGES = 1_024;
 
@@ -81,6 +85,7 @@ export class TenantRuns {
   readonly #used = new WeakMap<TenantReplica, Set<string>>();
   /** The paths of the files that a thread which was given up may still have locked. */
   readonly #locked = new Set<string>();
+  #random = new ByteReader(new Uint8Array(0));
 
   constructor(
     member: TenantMember,
@@ -306,8 +311,20 @@ export class TenantRuns {
     this.#locked.delete(file);
   }
 
+  /** Has the sweep check the busy tenants now, so that their callers do not wait for that after a change of leader. */
+  checkAhead(): void {
+    for (const replica of this.#member.replicas.all()) {
+      for (const [key, changes] of replica.largeTenantChanges) {
+        const record = changes < BUSY_CHANGES ? undefined : replica.directory.get(key);
+        if (record !== undefined && record.pages <= AWAITED_CHECK_PAGES_MAX)
+          this.#checkAtFirstUse({ replica, key, record });
+      }
+      replica.largeTenantChanges.clear();
+    }
+  }
+
   /** What a command reads of a damaged page would reach all copies. A file has had most time to rot before this. */
-  #checkAtFirstUse({ replica, key, record }: Visit): void {
+  #checkAtFirstUse({ replica, key, record }: Pick<Visit, 'replica' | 'key' | 'record'>): void {
     if (record === undefined || record.pages <= SMALL_PAGES_MAX) return;
     const used = this.#used.get(replica) ?? new Set();
     if (used.has(key)) return;
@@ -375,8 +392,9 @@ export class TenantRuns {
   }
 
   #newStamp(): number {
-    const reader = new ByteReader(this.#member.runtime.randomBytes(6));
-    return 1 + reader.u32() * 0x1_0000 + reader.u16();
+    if (this.#random.remaining === 0)
+      this.#random = new ByteReader(this.#member.runtime.randomBytes(STAMP_BYTES * STAMPS_AT_ONCE));
+    return 1 + this.#random.u32() * 0x1_0000 + this.#random.u16();
   }
 }
 

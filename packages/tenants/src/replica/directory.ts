@@ -37,6 +37,16 @@ export class Directory implements Totals {
     return stored && decodeRecord(stored.value);
   }
 
+  /** That of the store. */
+  get revision(): number {
+    return this.#keys.store.revision;
+  }
+
+  /** The revision of a tenant's last change; 0 if it is missing. */
+  revisionOf(key: string): number {
+    return this.#keys.store.latest(storedKeyOfTenant(key))?.mod ?? 0;
+  }
+
   /** @param record Undefined removes the tenant */
   set(key: string, record: TenantRecord | undefined): void {
     const { store } = this.#keys;

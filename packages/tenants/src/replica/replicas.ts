@@ -3,6 +3,7 @@ import { type MemberServices, resultKnownTo, servicesOf } from '@flotilla/cluste
 import { notReady } from '@flotilla/errors/internal';
 import { groupNotFound } from '@flotilla/kv/internal/endpoint';
 import type { SessionCommand } from '@flotilla/wire';
+import { SnapshotBases } from './snapshot-bases.js';
 import type { TenantMachine } from './tenant-machine.js';
 import type { TenantReplica } from './tenant-replica.js';
 
@@ -13,6 +14,7 @@ interface Machines {
 
 /** The replicas on one member. */
 export class Replicas {
+  readonly bases: SnapshotBases = new SnapshotBases();
   readonly #machines = new Map<number, Machines>();
   readonly #becomingExact = new WeakMap<TenantReplica, Promise<void>>();
 

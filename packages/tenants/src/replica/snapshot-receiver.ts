@@ -10,7 +10,9 @@ import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { FrameReader } from '../format/snapshot-frames.js';
 import { Directory, NO_TENANTS } from './directory.js';
+import { moveTenant, removeOthers, trustedStampsOf } from './kept-files.js';
 import { stagedFolderOf } from './large-changes.js';
+import type { TenantReplica } from './tenant-replica.js';
 
 /** What a replica has after a snapshot. */
 export interface Received {
@@ -27,17 +29,19 @@ const PAGES_PER_STEP = 2_048;
 /** Writes the files of a snapshot beside those of a replica, and then puts them in their place. */
 export class SnapshotReceiver {
   readonly #disk: TenantDisk;
+  readonly #before: TenantReplica;
   readonly #folder: string;
   readonly #incoming: string;
   readonly #shapes = new Map<string, FileShape>();
   readonly #folders = new Set<string>();
   #unsynced: string[] = [];
+  #isPartial = false;
 
-  /** @param folder That of the replica */
-  constructor(disk: TenantDisk, folder: string) {
+  constructor(disk: TenantDisk, before: TenantReplica) {
     this.#disk = disk;
-    this.#folder = folder;
-    this.#incoming = `${folder}/incoming`;
+    this.#before = before;
+    this.#folder = before.folder;
+    this.#incoming = `${before.folder}/incoming`;
   }
 
   /**
@@ -50,22 +54,42 @@ export class SnapshotReceiver {
     keys: KvStateMachine,
     adopt: (received: Received) => TenantFiles,
   ): Promise<void> {
-    const [disk, tenants, outgoing] = [this.#disk, `${this.#folder}/tenants`, `${this.#folder}/outgoing`];
+    const [disk, outgoing] = [this.#disk, `${this.#folder}/outgoing`];
     await removeLeftovers(disk, this.#folder);
     try {
       const reader = await FrameReader.of(chunks);
       const largeChanges = await this.#readFiles(reader);
       await disk.sync([...this.#unsynced, ...this.#folders, this.#incoming, stagedFolderOf(this.#folder)]);
+      const trusted = this.#isPartial ? trustedStampsOf(this.#before) : new Map<string, number>();
       await keys.restore(reader.store());
-      if (disk.list(tenants).length > 0) disk.rename(tenants, outgoing);
-      if (this.#shapes.size > 0) disk.rename(this.#incoming, tenants);
-      const received = { largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS)) };
-      const files = adopt(received);
+      const received = { largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS), trusted) };
+      const files = this.#isPartial ? this.#replaceSome(received, adopt) : this.#replaceAll(received, adopt);
       for (const key of received.doubted)
         await this.#keepOwnIfRight(files, key, received.directory.get(key) as FileShape, outgoing);
     } finally {
       await removeLeftovers(disk, this.#folder);
     }
+  }
+
+  #replaceAll(received: Received, adopt: (received: Received) => TenantFiles): TenantFiles {
+    const [disk, tenants] = [this.#disk, this.#before.files.folder];
+    if (disk.list(tenants).length > 0) disk.rename(tenants, `${this.#folder}/outgoing`);
+    if (this.#shapes.size > 0) disk.rename(this.#incoming, tenants);
+    return adopt(received);
+  }
+
+  #replaceSome(received: Received, adopt: (received: Received) => TenantFiles): TenantFiles {
+    const [disk, { files: old }, doubted] = [this.#disk, this.#before, new Set(received.doubted)];
+    const files = adopt(received);
+    // The kept files may have changes that no checkpoint has synced.
+    files.needSync(old.takeUnsynced());
+    for (const key of this.#shapes.keys()) {
+      if (doubted.has(key)) moveTenant(disk, key, files.folder, `${this.#folder}/outgoing`);
+      moveTenant(disk, key, this.#incoming, files.folder);
+      files.needSync([files.pathsOf(key).folder, files.folder]);
+    }
+    files.needSync(removeOthers(disk, files.folder, received.directory));
+    return files;
   }
 
   /** The sender's copy may be damaged, and this one the last that is not. */
@@ -92,7 +116,8 @@ export class SnapshotReceiver {
   async #readFiles(reader: FrameReader): Promise<readonly LargeChange[]> {
     for (let frame = await reader.next(); ;) {
       if (frame.kind === 'end') return frame.largeChanges;
-      if (frame.kind === 'tenant') await this.#readTenant(reader, frame.key);
+      if (frame.kind === 'partial') this.#isPartial = true;
+      else if (frame.kind === 'tenant') await this.#readTenant(reader, frame.key);
       else if (frame.kind === 'staged') {
         // A change has the same bytes on all replicas, so this cannot harm one that this replica has.
         const path = `${stagedFolderOf(this.#folder)}/${frame.stamp}`;
@@ -108,7 +133,7 @@ export class SnapshotReceiver {
   async #readTenant(reader: FrameReader, key: string): Promise<void> {
     using file = new ReceivedFile(this.#disk, pathsOf(this.#incoming, key));
     let frame = await reader.next();
-    for (; frame.kind === 'piece'; frame = await reader.next()) file.add(frame);
+    for (; frame.kind === 'piece' || frame.kind === 'packedPiece'; frame = await reader.next()) file.add(frame);
     if (frame.kind !== 'tenantEnd') throw misplaced(frame.kind);
     const { pages } = frame;
     // A backup has begun a tenant that was then removed, or found damaged.
@@ -118,12 +143,16 @@ export class SnapshotReceiver {
     this.#folders.add(file.paths.folder);
   }
 
-  #compareWith(directory: Directory): Omit<Received, 'largeChanges'> {
+  #compareWith(directory: Directory, trusted: ReadonlyMap<string, number>): Omit<Received, 'largeChanges'> {
     const doubted = [];
     for (const [key, record] of directory.all()) {
       directory.count(record, 1);
       const shape = this.#shapes.get(key);
-      if (shape?.pages !== record.pages || shape.sum !== record.sum) doubted.push(key);
+      const isRight =
+        shape === undefined
+          ? trusted.get(key) === record.stamp
+          : shape.pages === record.pages && shape.sum === record.sum;
+      if (!isRight) doubted.push(key);
     }
     return { directory, doubted };
   }

@@ -13,15 +13,31 @@ const PIECE_PAGES = 64;
 /** The keys that are looked up in one walk of the store. */
 const KEYS_AT_ONCE = 256;
 
+/** What a snapshot may leave out. */
+export interface Omissions {
+  /** The tenants that have not changed after this revision of the store; 0: none. */
+  readonly base: number;
+  readonly zeroRuns: boolean;
+}
+
 /**
  * Pins the records and the large changes, and reads the files later, while they change. The receiver applies the log
  * from the snapshot's index, as after a crash.
  */
-export function pinSnapshot(keys: KvStateMachine, files: TenantFiles, large: LargeChanges): PinnedSnapshot {
+export function pinSnapshot(
+  keys: KvStateMachine,
+  files: TenantFiles,
+  large: LargeChanges,
+  { base, zeroRuns }: Omissions,
+): PinnedSnapshot {
   const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
   const contents = store.pinContents();
   function* frames(): Generator<SnapshotFrame, void, undefined> {
-    for (const key of tenantsIn(contents)) yield* framesOfTenant(files, key);
+    if (base > 0) yield { kind: 'partial' };
+    // A large change goes on writing its file after it has changed the record.
+    const changing = new Set(largeChanges.map(({ key }) => key));
+    for (const { key, revision } of tenantsIn(contents))
+      if (revision > base || changing.has(key)) yield* framesOfTenant(files, key, zeroRuns ? 'packedPiece' : 'piece');
     for (const change of largeChanges) yield* framesOfChange(files.disk, large.pathOf(change), change);
     yield { kind: 'end', largeChanges };
   }
@@ -37,27 +53,34 @@ export function pinSnapshot(keys: KvStateMachine, files: TenantFiles, large: Lar
   };
 }
 
-/** It may also yield tenants that had been removed before. A walk of the store does not outlast a turn. */
-function* tenantsIn({ index }: StoreContents): Generator<string, void, undefined> {
+/**
+ * With the revision of their last change, which may be after the snapshot's. It may also yield tenants that had been
+ * removed before. A walk of the store does not outlast a turn.
+ */
+function* tenantsIn({ index }: StoreContents): Generator<{ key: string; revision: number }, void, undefined> {
   for (let from = RECORDS_PREFIX; ;) {
-    const stored: string[] = [];
-    for (const { key } of index.newestFrom(from))
-      if (!key.startsWith(RECORDS_PREFIX) || stored.push(key) === KEYS_AT_ONCE) break;
+    const stored: (readonly [key: string, revision: number])[] = [];
+    for (const { key, mod } of index.newestFrom(from))
+      if (!key.startsWith(RECORDS_PREFIX) || stored.push([key, mod]) === KEYS_AT_ONCE) break;
     if (stored.length === 0) return;
-    yield* stored.map(tenantOfStoredKey);
-    from = `${stored.at(-1)}\0`;
+    yield* stored.map(([key, revision]) => ({ key: tenantOfStoredKey(key), revision }));
+    from = `${stored.at(-1)?.[0]}\0`;
   }
 }
 
 /** The replay brings all pages that the file gains meanwhile, and removes a file that is missing now. */
-function* framesOfTenant(files: TenantFiles, key: string): Generator<SnapshotFrame, void, undefined> {
+function* framesOfTenant(
+  files: TenantFiles,
+  key: string,
+  kind: 'piece' | 'packedPiece',
+): Generator<SnapshotFrame, void, undefined> {
   using file = files.disk.open(files.pathsOf(key).file);
   if (file === undefined) return;
   const pages = Math.ceil(file.size / PAGE_BYTES);
   yield { kind: 'tenant', key };
   for (let page = 1; page <= pages; page += PIECE_PAGES) {
     const bytes = new Uint8Array(Math.min(PIECE_PAGES, pages + 1 - page) * PAGE_BYTES);
-    yield { kind: 'piece', page, bytes: readPages(file, page, bytes) };
+    yield { kind, page, bytes: readPages(file, page, bytes) };
   }
   yield { kind: 'tenantEnd', pages };
 }

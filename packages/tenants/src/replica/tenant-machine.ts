@@ -1,6 +1,6 @@
 import { concat } from '@flotilla/bytes';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import type { Erasable, RunningAhead } from '@flotilla/cluster/internal';
+import type { Erasable, PartialSnapshots, RunningAhead } from '@flotilla/cluster/internal';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
 import type { TenantDisk } from '@flotilla/storage/internal';
@@ -9,6 +9,7 @@ import { decodeEntry, isTenantEntry } from '../format/tenant-entry.js';
 import { readCheckpoint, writeCheckpoint } from './checkpoint-file.js';
 import { Directory, NO_TENANTS } from './directory.js';
 import { LargeChanges } from './large-changes.js';
+import type { SnapshotBases } from './snapshot-bases.js';
 import { type Received, removeLeftovers, SnapshotReceiver } from './snapshot-receiver.js';
 import { pinSnapshot } from './snapshot-source.js';
 import { TenantReplica } from './tenant-replica.js';
@@ -30,12 +31,16 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   readonly #keys: KvStateMachine;
   readonly #disk: TenantDisk;
   readonly #released: (path: string) => void;
+  readonly #bases: SnapshotBases | undefined;
   #replica: TenantReplica | undefined;
+  /** That of the snapshot that is being pinned. */
+  #base = 0;
   /** The files whose last checkpoint is still running, or has failed. It has taken the paths that need a sync. */
   readonly #withOpenCheckpoint = new WeakSet<TenantFiles>();
 
   /** @param released Hears that a file, or all files in a folder, must no longer be kept open */
-  constructor(keys: KvStateMachine, disk: TenantDisk, released: (path: string) => void) {
+  constructor(keys: KvStateMachine, disk: TenantDisk, released: (path: string) => void, bases?: SnapshotBases) {
+    this.#bases = bases;
     this.#keys = keys;
     this.#disk = disk;
     this.#released = released;
@@ -68,6 +73,22 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   get unfitLeaders(): readonly number[] {
     return this.replica?.unfitLeaders ?? [];
+  }
+
+  get partialSnapshots(): PartialSnapshots | undefined {
+    const bases = this.#bases;
+    if (bases?.mayUse('partialSnapshots') !== true) return undefined;
+    return {
+      baseOf: (peer) => bases.of(peer, this.#opened().group),
+      since: (base, pin) => {
+        this.#base = base;
+        try {
+          return pin();
+        } finally {
+          this.#base = 0;
+        }
+      },
+    };
   }
 
   get eraseThrough(): number {
@@ -153,7 +174,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   snapshot(): PinnedSnapshot {
     const { files, large } = this.#opened();
-    return pinSnapshot(this.#keys, files, large);
+    return pinSnapshot(this.#keys, files, large, {
+      base: this.#base,
+      zeroRuns: this.#bases?.mayUse('packedPages') === true,
+    });
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -164,7 +188,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
       folder: before.folder,
       removedAt: before.directory.pages > 0 ? 1 : before.removedAt,
     };
-    await new SnapshotReceiver(this.#disk, before.folder).receive(chunks, this.#keys, (received) =>
+    await new SnapshotReceiver(this.#disk, before).receive(chunks, this.#keys, (received) =>
       this.#adopt(place, received),
     );
   }

@@ -1,6 +1,7 @@
 import { invariant } from '@flotilla/errors';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
+import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
 import type { Directory } from './directory.js';
 import type { LargeChanges } from './large-changes.js';
@@ -44,6 +45,8 @@ export class TenantReplica {
   wantsShortLog: boolean = false;
   /** The other members that decline to lead its group. */
   unfitLeaders: readonly number[] = [];
+  /** How often each large tenant has changed since the last round of upkeep. */
+  readonly largeTenantChanges: Map<string, number> = new Map();
   readonly #released: (path: string) => void;
   readonly #watchers = new Map<string, Set<FileWatcher>>();
   #appliedIndex = 0;
@@ -56,6 +59,14 @@ export class TenantReplica {
     this.files = parts.files;
     this.large = parts.large;
     this.#released = parts.released;
+  }
+
+  /** The revision of the store up to which it has all changes of its files. See `PartialSnapshots`. */
+  get base(): number {
+    const { directory, large } = this;
+    const unfinished = large.all.filter(({ key }) => large.isUnfinished(key));
+    const before = unfinished.map(({ key }) => directory.revisionOf(key) - 1);
+    return directory.pages === 0 ? 0 : Math.max(0, Math.min(directory.revision, ...before));
   }
 
   /** Returns false if the entry was computed from another state, and has changed nothing. */
@@ -100,6 +111,7 @@ export class TenantReplica {
     const hasItsPages = keptPages === 0 || keptPages === this.directory.get(key)?.pages;
     invariant(hasItsPages, 'a change keeps all pages of the content from which it was computed, or none');
     this.directory.set(key, record);
+    if (record.pages > SMALL_PAGES_MAX) this.largeTenantChanges.set(key, (this.largeTenantChanges.get(key) ?? 0) + 1);
     // All pages will be written anew.
     if (keptPages === 0) this.files.trust(key);
     // What it replaces must leave the disks too.

@@ -114,6 +114,10 @@ export const FeatureLevel = {
   // Level 9 is release 0.9.0.
   /** A client's put to a machine's keys leaves the marks of its indexes, so that searches go on during an import. */
   importNotes: 9,
+  /** The pages of tenants lack their runs of zeros, in snapshots and in backups. */
+  packedPages: 9,
+  /** The snapshot for a replica that is behind leaves out the tenants that it has. */
+  partialSnapshots: 9,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -80,6 +80,7 @@ export const RequestId = {
   TenantForwardedCopy: 114,
   TenantRelease: 115,
   TenantReleaseAccepted: 116,
+  TenantSnapshotBase: 117,
   EraseHistory: 120,
   EraseFiles: 121,
   EraseRoom: 122,

@@ -51,6 +51,8 @@ export class SnapshotFiles {
   readonly #paces: Readonly<Record<Priority, BackgroundPace>>;
   /** They stay on the disk until a new snapshot has replaced them. */
   readonly #unreadable = new WeakSet<StoredSnapshot>();
+  /** See `PartialSnapshots`. That of one from a peer, or from before the start, is unknown. */
+  readonly bases: WeakMap<StoredSnapshot, number> = new WeakMap();
   /** The bytes so far of the snapshots that are being written, by group. */
   readonly #writtenBytes = new Map<number, number>();
   #sweeping: Timer | undefined;
@@ -147,6 +149,13 @@ export class SnapshotFiles {
   usable(group: number, index: number): StoredSnapshot | undefined {
     const stored = this.newest.get(group);
     return stored !== undefined && stored.index >= index && !this.#unreadable.has(stored) ? stored : undefined;
+  }
+
+  /** The same, if it also has all that a peer with this base lacks. */
+  usableFor({ id, machine }: Group, index: number, base: number): StoredSnapshot | undefined {
+    const stored = this.usable(id, index);
+    const mayBePartial = machine.runningAhead?.partialSnapshots !== undefined;
+    return stored && (this.bases.get(stored) ?? (mayBePartial ? Infinity : 0)) <= base ? stored : undefined;
   }
 
   /** Streams a snapshot from `offset`; each piece is valid until the next. After an error it is not usable any more. */

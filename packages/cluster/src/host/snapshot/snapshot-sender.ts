@@ -33,7 +33,7 @@ interface TransferEnd {
 }
 
 /** Stores a snapshot at `index` or later, unless a usable one is there. */
-type Provide = (group: Group, index: number) => Promise<void>;
+type Provide = (group: Group, index: number, base: number) => Promise<void>;
 
 interface Running {
   readonly group: number;
@@ -220,17 +220,20 @@ export class SnapshotSender {
       this.#interrupted.resumable(group, message.to) ?? named,
       request.isRebuild === true ? named : 0,
     );
+    // A replica that has stopped may begin with an empty folder.
+    const partial = request.isRebuild === true ? undefined : group.machine.runningAhead?.partialSnapshots;
+    const base = partial === undefined ? 0 : await partial.baseOf(message.to);
     running.abort.signal.throwIfAborted();
     if (!maySend(request)) throw lostLeadership(group.id);
     running.index = least;
     try {
-      await this.#whileWriting(group, this.#provide(group, least), running);
+      await this.#whileWriting(group, this.#provide(group, least, base), running);
     } catch (error) {
       // There is nothing to resume, so the log need not be kept. A snapshot that is only late may still come.
       if (!isFlotillaError(error, 'Timeout')) running.index = undefined;
       throw error;
     }
-    const stored = this.#files.usable(group.id, least);
+    const stored = this.#files.usableFor(group, least, base);
     if (stored === undefined) throw notReady(`group ${group.id} has no snapshot at entry ${least} on this node`);
     return stored;
   }

@@ -2,12 +2,14 @@ import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { isOnDisk, pinChecked } from '../group/machine-checks.js';
+import type { PinnedSnapshot } from '../state-machine.js';
 import { appliedMark } from './applied-mark.js';
 import { CatchUpPace } from './catch-up-pace.js';
 import type { DiskStates } from './disk-states.js';
 import { FollowerNeeds } from './follower-needs.js';
 import { IdleLogs } from './idle-logs.js';
 import { ShrunkStates } from './shrunk-states.js';
+import { SleepingLogs } from './sleeping-logs.js';
 import { logAllowance, type LogSize, sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
 import { snapshotAborted, type SnapshotContext, type SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotSender } from './snapshot-sender.js';
@@ -38,6 +40,7 @@ export class SnapshotTaker {
   readonly #running = new Map<number, Promise<SnapshotMark>>();
   readonly #followers: FollowerNeeds;
   readonly #idle: IdleLogs;
+  readonly #sleeping: SleepingLogs;
   readonly #pace: CatchUpPace;
   /** The groups in `withoutEviction`. */
   readonly #kept = new Set<number>();
@@ -60,6 +63,7 @@ export class SnapshotTaker {
     this.#followers = new FollowerNeeds(context.runtime);
     this.#pace = new CatchUpPace(context.runtime);
     this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
+    this.#sleeping = new SleepingLogs(context.runtime, (group) => this.#release(group));
     this.#idle = new IdleLogs(context.runtime, (group) => this.request(group));
   }
 
@@ -67,6 +71,7 @@ export class SnapshotTaker {
   stop(): void {
     this.shrunk.stop();
     this.#idle.stop();
+    this.#sleeping.stop();
     this.#pace.stop();
   }
 
@@ -78,6 +83,7 @@ export class SnapshotTaker {
     const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
     if (isOnDisk(group.machine)) {
       this.#pace.applied(group, this.#sender.isSending(group.id));
+      if (group.machine.runningAhead !== undefined) this.#sleeping.applied(group);
       const { wantsCheckpoint = false, wantsShortLog = false } = group.machine.runningAhead ?? {};
       const isWanted = wantsCheckpoint || (wantsShortLog && bytes >= SHORT_LOG_BYTES);
       if (isDue || isWanted || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
@@ -149,20 +155,22 @@ export class SnapshotTaker {
   /**
    * Stores a full snapshot at `index` or later, unless a usable one is there. The replica itself does not need it, so
    * an error of its `snapshot` only rejects.
+   *
+   * @param base That of the peer, if the snapshot need not be full. See `PartialSnapshots`
    */
-  async provide(group: Group, index: number): Promise<void> {
-    const isStored = (): boolean => this.#files.usable(group.id, index) !== undefined;
+  async provide(group: Group, index: number, base: number = 0): Promise<void> {
+    const isStored = (): boolean => this.#files.usableFor(group, index, base) !== undefined;
     if (isOnDisk(group.machine)) {
-      await this.#files.exclusive.run(group.id, async () => isStored() || this.#provideFromDisk(group));
+      await this.#files.exclusive.run(group.id, async () => isStored() || this.#provideFromDisk(group, base));
     } else if (!isStored()) {
       await this.#inTurn(group, async () => isStored() || this.#provideFromMemory(group));
     }
   }
 
-  async #provideFromDisk(group: Group): Promise<void> {
+  async #provideFromDisk(group: Group, base: number): Promise<void> {
     let written: Promise<void> | undefined;
     const mark = await this.#disk.checkpoint(group, async (at) => {
-      written = this.#write(group, at, 'peer');
+      written = this.#write(group, at, 'peer', base);
       await Promise.allSettled([written]);
     });
     // The checkpoint counts even if the snapshot has failed.
@@ -258,12 +266,15 @@ export class SnapshotTaker {
    * @param use `own`: it frees the log, and an error of the state machine stops the group. `peer`: the replica can do
    * without it, so it must leave room for the log
    */
-  async #write(group: Group, mark: SnapshotMark, use: 'own' | 'peer'): Promise<void> {
+  async #write(group: Group, mark: SnapshotMark, use: 'own' | 'peer', base: number = 0): Promise<void> {
     group.delivery.bytesSinceSnapshot = 0;
-    const checked = pinChecked(group.machine, (error) => use === 'own' && group.fail(error, 'taking a snapshot'));
+    const pin = (): PinnedSnapshot =>
+      pinChecked(group.machine, (error) => use === 'own' && group.fail(error, 'taking a snapshot'));
+    const checked = group.machine.runningAhead?.partialSnapshots?.since(base, pin) ?? pin();
     const pinned = use === 'peer' ? this.#room.limited(group.id, checked) : checked;
     try {
-      await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
+      const stored = await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
+      this.#files.bases.set(stored, base);
     } finally {
       pinned.release();
     }

@@ -31,7 +31,7 @@ export class Snapshots {
     this.context = context;
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
-    this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.provide(group, index));
+    this.sender = new SnapshotSender(context, this.files, (...order) => this.taker.provide(...order));
     this.room = new TransferRoom(context);
     this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk, this.room);
     this.#receiver = new SnapshotReceiver(context, this.room);

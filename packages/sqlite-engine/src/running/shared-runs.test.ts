@@ -1,0 +1,145 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { temporaryFolder } from '@flotilla/fleet';
+import { callOf, settle } from '@flotilla/machine-format/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { nodeDisk } from '@flotilla/storage-node/internal';
+import { type RunOrder, writePages } from '@flotilla/tenants/internal';
+import fc from 'fast-check';
+import { expect, test, vi } from 'vitest';
+import type { Database } from '../database-api.js';
+import { migrationOf } from '../migrations/migration-files.js';
+import { SharedFile } from './shared-file.js';
+import { TenantEngine } from './tenant-engine.js';
+
+/** Each statement's rows or error. The last one may fail the whole command. */
+function runAll(db: Database, statements: string[]): unknown[] {
+  return statements.map((sql) => {
+    if (sql === 'throw') throw new Error('undone');
+    try {
+      return db.prepare(sql.replaceAll('$name', `'${db.key}-secret'`)).all();
+    } catch (error) {
+      return (error as Error).message;
+    }
+  });
+}
+
+const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)')];
+
+/** Applies each change, as a replica would. @param isShared Whether its tenants take turns on one connection */
+function tenantsIn(folder: string, isShared: boolean) {
+  const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
+  const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, systemRuntime);
+  const records = new Map<string, RunOrder['record']>();
+  const disk = nodeDisk(folder, () => Promise.resolve());
+  const fileOf = (key: string): string => `${folder}/${key}-${isShared}.sqlite`;
+  let stamp = 0;
+  function call(key: string, kind: RunOrder['kind'], statements: string[]): unknown {
+    const [record, paths] = [records.get(key), { folder, file: fileOf(key), checksums: `${fileOf(key)}.sums` }];
+    const limit = { pages: 10_000, quota: 'tenant', pagesAfterDelete: 10_000 } as const;
+    const requests = [{ caller: undefined, calls: [callOf('runAll', [statements])] }];
+    // A migration needs a connection of its own. Another schema keeps one refusal from sparing the later calls.
+    const mustMigrate = record === undefined || !isShared;
+    const order = { kind, key, paths, record, mustMigrate, stamp: ++stamp, limit, requests };
+    using run = engine.run({ ...order, growthPagesMax: 10_000, recursionMs: Infinity });
+    const chunks = run.first === undefined ? [] : [run.first];
+    while (chunks.length > 0 && chunks.at(-1)!.after === undefined) chunks.push(run.nextChunk());
+    const after = chunks.at(-1)?.after;
+    for (const [at, { changes }] of chunks.entries()) {
+      const keptPages = at === 0 ? (record?.pages ?? 0) : after!.pages;
+      writePages(disk, paths, { keptPages, pages: after!.pages, changes }, (_, isRight) => expect(isRight).toBe(true));
+    }
+    if (after !== undefined) records.set(key, { ...after, stamp, migrations: 1, schema: stamp, changedAtMs: 0 });
+    if (!isShared) engine.release('');
+    try {
+      return settle(run.outcomes[0]![0]!);
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+  return { call, fileOf, [Symbol.dispose]: () => engine.release('') };
+}
+
+const KEYS = ['ada', 'bob', 'cy'];
+const many = (rows: number, bytes: number): string =>
+  `WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
+   INSERT INTO t (a) SELECT $name || i || (SELECT count(*) FROM t) || printf('%.${bytes}c', '.') || $name FROM n`;
+const ofRows = fc.constantFrom(
+  'INSERT INTO t (a) VALUES ($name)',
+  'INSERT OR ROLLBACK INTO t (a) VALUES ($name)',
+  many(30, 500),
+  many(3, 9_000),
+  'UPDATE t SET a = a || $name WHERE id % 3 = 0',
+  'DELETE FROM t WHERE id % 2 = 0',
+  'DELETE FROM t',
+  'SAVEPOINT s',
+  'ROLLBACK TO s',
+  'SELECT count(*), max(id), substr(max(a), 1, 12) FROM t',
+  'SELECT * FROM sqlite_sequence',
+  'SELECT name FROM sqlite_schema',
+  'SELECT * FROM extra',
+  'SELECT * FROM counters',
+);
+const ofConnection = fc.constantFrom(
+  'throw',
+  many(150, 9_000),
+  'CREATE TABLE extra AS SELECT $name AS name',
+  'CREATE TEMP TABLE extra AS SELECT $name AS name',
+  'CREATE VIRTUAL TABLE extra USING fts5(name)',
+  'CREATE VIEW counters AS SELECT total_changes() < 1000000',
+  'ALTER TABLE t ADD b',
+  'ANALYZE',
+  'PRAGMA defer_foreign_keys = ON',
+  'SELECT * FROM pragma_journal_mode',
+  'SELECT name FROM temp.sqlite_schema',
+);
+const step = fc.record({
+  kind: fc.constantFrom('commands', 'commands', 'queries'),
+  statements: fc.array(fc.oneof({ weight: 12, arbitrary: ofRows }, ofConnection), { minLength: 1, maxLength: 4 }),
+});
+
+test('tenants that share a connection get the results of their own, and no byte of another', async () => {
+  await using folder = await temporaryFolder();
+  const shared = vi.spyOn(SharedFile.prototype, 'takeChange');
+  let runs = 0;
+  const property = fc.property(fc.array(step, { minLength: 10, maxLength: 30 }), (steps) => {
+    using together = tenantsIn(`${folder.path}/${++runs}`, true);
+    using apart = tenantsIn(`${folder.path}/${runs}`, false);
+    mkdirSync(`${folder.path}/${runs}`);
+    for (const key of KEYS) for (const { call } of [together, apart]) call(key, 'commands', ['SELECT 1']);
+    for (const [at, { kind, statements }] of steps.entries()) {
+      const key = KEYS[at % KEYS.length]!;
+      expect(together.call(key, kind, statements)).toEqual(apart.call(key, kind, statements));
+    }
+    together[Symbol.dispose]();
+    for (const key of KEYS) {
+      const text = readFileSync(together.fileOf(key), 'latin1');
+      expect(KEYS.filter((other) => other !== key && text.includes(`${other}-secret`))).toEqual([]);
+      const file = new DatabaseSync(together.fileOf(key));
+      expect(file.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
+      file.close();
+    }
+  });
+  fc.assert(property, { numRuns: 25 });
+  expect(shared.mock.calls.length).toBeGreaterThan(50);
+});
+
+test('the shared connection tells nothing of the last changes, and finds a damaged file', async () => {
+  await using folder = await temporaryFolder();
+  using tenants = tenantsIn(folder.path, true);
+  for (const key of KEYS) tenants.call(key, 'commands', ['SELECT 1']);
+  const counters = [
+    'SELECT changes() < 2 AS changes, last_insert_rowid() AS id',
+    'SELECT total_changes() < 9 AS total',
+  ];
+  for (const sql of counters) {
+    tenants.call('ada', 'commands', [many(30, 1)]);
+    expect(Object.values((tenants.call('bob', 'queries', [sql]) as object[][])[0]![0]!)).toEqual(
+      sql === counters[0] ? [1, 0] : [1],
+    );
+  }
+  writeFileSync(tenants.fileOf('cy'), readFileSync(tenants.fileOf('cy')).fill(1, 5_000, 5_001));
+  expect(() => tenants.call('cy', 'queries', ['SELECT 1'])).toThrow(
+    expect.objectContaining({ code: 'StorageCorrupt' }),
+  );
+});

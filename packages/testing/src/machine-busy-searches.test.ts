@@ -143,3 +143,39 @@ test('an import stops no search, and its instances are found also without their 
     },
     ONE,
   ));
+
+test('an imported instance for which an index throws stops no search, and the status names the index', () =>
+  withCluster(
+    order,
+    async ({ cluster, report, wait }) => {
+      vi.spyOn(console, 'error').mockReturnValue();
+      await cluster.of('bad').set({ customer: null as never });
+      const lines = await allOf(cluster.client.exportLines({ prefix: '_machine/{bad}' }));
+      await cluster.remove('bad');
+      const orders = await cluster.restart('n1', { machine: orderWith({ by: (state) => state.customer.length }) });
+      await orders.of('own').set({ customer: 'ada' });
+      await orders.find('by').page();
+      await cluster.client.importLines(lines.join(''));
+      expect((await orders.find('by').page()).items).toEqual(['own']);
+      expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 1, obstacle: expect.any(String) }] });
+      await orders.remove('bad');
+      await wait(20_000);
+      expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 0 }] });
+    },
+    ONE,
+  ));
+
+test('a long page is not read again when the entries behind it move away', () =>
+  withCluster(
+    order,
+    async ({ cluster, wait, runtime }) => {
+      const orders = cluster.machine();
+      await Promise.all(Array.from({ length: 140 }, (_, at) => orders.of(`${at}`).set({ cents: 1 + at })));
+      pagesOf((await pageOf(cluster, runtime)).find('byCents', { limit: 100 }));
+      await wait(1_000);
+      const before = bytesOfPage(cluster);
+      for (let at = 100; at < 140; at++, await wait(250)) await orders.of(`${at}`).set({ cents: 1_000 + at });
+      expect(bytesOfPage(cluster) - before).toBeLessThan(3_000);
+    },
+    ONE,
+  ));

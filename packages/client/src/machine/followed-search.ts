@@ -37,6 +37,7 @@ export async function* followSearch(
       try {
         for await (const page of new SearchRound(connected, order, round.signal, onWatch).pages()) {
           failures = 0;
+          refusals.reset();
           if (last === undefined || !isSamePage(last, page)) yield { ...(last = page), items: [...page.items] };
         }
       } catch (error) {

@@ -20,7 +20,9 @@ import { PageWindow } from './page-window.js';
 const PAUSE_MS = 10;
 /** The entries behind the page that are read and watched with it. While one of them exists, the page has a cursor. */
 const READ_AHEAD = 4;
-/** If those have more changes in a period, they are not watched for the next one, and then read again. */
+/**
+ * If those have more changes in a period, or have all gone, one read in each period looks for the next entry instead.
+ */
 const BEHIND = { changesMax: 32, periodMs: 10_000 };
 
 export type RoundParts = ListingParts & FollowingParts;
@@ -41,7 +43,7 @@ export class SearchRound {
   #woken = Promise.withResolvers<void>();
   /** Aborts once the last page must be read again. */
   #current = new AbortController();
-  #behind = { changes: 0, since: -Infinity, isBusy: false };
+  #behind = { changes: 0, since: -Infinity };
   #end: { readonly error?: unknown } | undefined;
 
   constructor(
@@ -54,9 +56,7 @@ export class SearchRound {
     this.#order = order;
     this.#signal = signal;
     this.#report = report;
-    // A stale read might miss the change that it is made for.
-    const options = { ...order.options, consistency: 'linearizable', signal } as const;
-    this.#search = new IndexSearch(connected, { ...order, options, awaitsBuild: true });
+    this.#search = this.#newSearch(signal);
     onAbort(signal, () => this.#finish({}));
   }
 
@@ -128,23 +128,44 @@ export class SearchRound {
     signal: AbortSignal,
   ): void {
     const [{ runtime }, { sortOrder }] = [this.#connected.parts, this.#order];
-    const leftMs = (): number => this.#behind.since + BEHIND.periodMs - runtime.now();
-    const isBehindBusy = last !== undefined && this.#behind.isBusy && leftMs() > 0;
-    if (isBehindBusy) void pause(runtime, leftMs(), signal).then(() => signal.aborted || this.#readAgain());
-    const through = isBehindBusy ? last : behind.at(READ_AHEAD - 1);
-    const range = this.#search.between(start, through, sortOrder);
+    const isPastPeriod = (): boolean => runtime.now() >= this.#behind.since + BEHIND.periodMs;
+    const isBusy = (): boolean => this.#behind.changes > BEHIND.changesMax && !isPastPeriod();
+    const isNarrow = last !== undefined && isBusy();
+    const range = this.#search.between(start, isNarrow ? last : behind.at(READ_AHEAD - 1), sortOrder);
     const window = new PageWindow(sortOrder, last, behind);
+    let isLooking = isNarrow;
+    if (isNarrow) void this.#lookBehind(last, signal);
     if (compare(range.key, range.end) >= 0) return;
     void this.#watch(range, { signal }, ({ events }) => {
-      const changes = events.map(({ type, kv }) => ({ position: positionOfEntry(kv.key), isPut: type === 'put' }));
-      const change = window.take(changes);
-      if (change !== 'page') {
-        if (leftMs() <= 0) this.#behind = { changes: 0, since: runtime.now(), isBusy: false };
-        this.#behind.changes += changes.length;
-        if (this.#behind.changes > BEHIND.changesMax) this.#behind = { changes: 0, since: runtime.now(), isBusy: true };
-      }
-      if (change !== 'behind' || this.#behind.isBusy) this.#readAgain();
+      const change = window.take(
+        events.map(({ type, kv }) => ({ position: positionOfEntry(kv.key), isPut: type === 'put' })),
+      );
+      if (change === 'page') return this.#readAgain();
+      if (isPastPeriod()) this.#behind = { changes: 0, since: runtime.now() };
+      this.#behind.changes += events.length;
+      if (isBusy()) return this.#readAgain();
+      if (change === 'cursor' && !isLooking) void this.#lookBehind(last as Uint8Array, signal);
+      isLooking ||= change === 'cursor';
     });
+  }
+
+  /** No watched entry proves that the page has a cursor. So it reads the next one, now and then. Never rejects. */
+  async #lookBehind(position: Uint8Array, signal: AbortSignal): Promise<void> {
+    const search = this.#newSearch(signal);
+    const scan = { ...scanOf(this.#order, 0), cursor: { ...this.#search.cursorAfter(position), moment: undefined } };
+    const hasNext = async (): Promise<boolean> => {
+      for await (const _ of search.found(scan)) return true;
+      return false;
+    };
+    // The read of the page reports a failure that lasts.
+    while (await hasNext().catch(() => false)) await pause(this.#connected.parts.runtime, BEHIND.periodMs, signal);
+    if (!signal.aborted) this.#readAgain();
+  }
+
+  #newSearch(signal: AbortSignal): IndexSearch {
+    // A stale read might miss the change that it is made for.
+    const options = { ...this.#order.options, consistency: 'linearizable', signal } as const;
+    return new IndexSearch(this.#connected, { ...this.#order, options, awaitsBuild: true });
   }
 
   #watchMarks(): void {

@@ -22,7 +22,7 @@ export class WatchRefusals {
     this.#outageAt = this.#runtime.now();
   }
 
-  /** The follower has all its watches. */
+  /** The follower has got on. */
   reset(): void {
     this.#series.last = -Infinity;
   }

@@ -50,9 +50,26 @@ test('a quiet prefix is known as such among thousands of other deletes, by a not
   expect(isQuiet(store, 'job/', start)).toBe(false);
 });
 
+test.for<[string, number]>([
+  ['user/1%/s', 100],
+  ['session%', 1_000],
+  ['log/%', 30_000],
+])('the deletes of %s, %i times, leave other prefixes quiet', ([pattern, count]) => {
+  const store = new KvStore();
+  const keys = Array.from({ length: count }, (_, at) => pattern.replace('%', `${at}`));
+  for (const isDelete of [false, true]) for (const key of keys) write(store, key, isDelete);
+  compact(store);
+  expect(['jobs', 'job/', 'user/7/', keys.at(-1)!].map((prefix) => isQuiet(store, prefix, 2))).toEqual([
+    true,
+    true,
+    true,
+    false,
+  ]);
+});
+
 test('no range that has had a change is taken for quiet', () => {
   const key = fc.string({ unit: fc.constantFrom(...'ab/-'), minLength: 1, maxLength: 9 });
-  const step = fc.record({ key, kind: fc.constantFrom('put', 'both', 'delete', 'compact'), nodes: fc.nat(20) });
+  const step = fc.record({ key, kind: fc.constantFrom('put', 'both', 'delete', 'compact'), nodes: fc.nat(40) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const store = new KvStore();

@@ -9,7 +9,15 @@ import { type Codec, decode, encode, struct, varint, versioned } from '@flotilla
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from '@flotilla/protocol';
 import type { WatchSpec } from '@flotilla/protocol/internal';
-import { addDelete, DELETE_TREE, type DeleteTree, lastDeleteIn, prune, treeUpTo } from './delete-tree.js';
+import {
+  addDelete,
+  addDeletesLike,
+  DELETE_TREE,
+  type DeleteTree,
+  lastDeleteIn,
+  prune,
+  treeUpTo,
+} from './delete-tree.js';
 import { compositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import { lastOwnVersion, ownRevisions } from './own-revisions.js';
@@ -25,9 +33,12 @@ interface Note {
 const NOTE: Codec<Note> = versioned(1, struct<Note>({ from: varint, to: varint, tree: DELETE_TREE }));
 const NOTE_KEY = Uint8Array.of(2);
 /** A node takes about a dozen bytes. */
-export const NOTE_NODES_MAX = 384;
-/** These bound the work of one step: the deletes that a note takes, and the keys of a range that are looked at. */
-const DELETES_MAX = 50_000;
+export const NOTE_NODES_MAX = 1_024;
+/**
+ * These bound the work of one step: the deletes that a note takes one by one, and the keys of a range that are looked
+ * at.
+ */
+const DELETES_MAX = 20_000;
 const KEYS_MAX = 20_000;
 
 /** The commands that must precede a compaction up to a revision. */
@@ -40,15 +51,14 @@ export function noteOfDeletes(
   const { history, compactRevision } = store;
   const note = noteIn(store, group) ?? { from: compactRevision, to: compactRevision, tree: treeUpTo(0) };
   const to = Math.max(note.to, Math.min(revision, store.revision + 1));
-  let { tree } = note;
+  const { tree } = note;
+  let covered: string | undefined;
   for (let at = history.seek(note.to), end = history.seek(to), left = DELETES_MAX; at < end; at++) {
     const version = history.at(at);
     if (!version.deleted) continue;
-    if (left-- === 0) {
-      tree = treeUpTo(to - 1);
-      break;
-    }
-    addDelete(tree, version.key, version.mod);
+    if (left-- > 0) addDelete(tree, version.key, version.mod);
+    else if (covered === undefined || !version.key.startsWith(covered))
+      covered = addDeletesLike(tree, version.key, to - 1);
   }
   prune(tree, nodesMax);
   return ownRevisions(group, NOTE_KEY, encode(NOTE, { from: note.from, to, tree }));

@@ -1,7 +1,8 @@
 // The revision of the last delete below each prefix of the keys, in a few kilobytes. It may answer with a later
 // revision than the true one, but never with an earlier one.
 //
-// Deleted keys must leave the disks, so the tree has no text: a node is named by a 16-bit hash of its segment.
+// A key is cut into words, and a word into segments: its first character, its second, and its rest. Deleted keys must
+// leave the disks, so the tree has only a 16-bit hash of each rest.
 import { crc32c } from '@flotilla/bytes';
 import { type Codec, convert, mapOf, struct, varint } from '@flotilla/bytes/internal';
 import { fromOneByteString, keyspacePrefix } from '@flotilla/protocol/internal';
@@ -16,12 +17,13 @@ export interface DeleteTree {
   readonly children: Map<number, DeleteTree>;
 }
 
-/** The keyspace is the first segment. Each further one ends with an ASCII character that is no letter or digit. */
+/** The keyspace is the first segment. A word ends with an ASCII character that is no letter or digit. */
 const KEYSPACE_LENGTH = /* @__PURE__ */ keyspacePrefix(0).length;
-const SEGMENT = /[0-9A-Za-z\u0080-\u00ff]*(?:[^0-9A-Za-z\u0080-\u00ff]|$)/y;
-const DEPTH_MAX = 7;
-/** The children of a node while deletes are added, and after `prune`. */
-const CHILDREN_MAX = { adding: 256, pruned: 64 };
+const WORD = /[0-9A-Za-z\u0080-\u00ff]*(?:([^0-9A-Za-z\u0080-\u00ff])|$)/y;
+const SINGLE_CHARACTERS = 2;
+const WORDS_MAX = 6;
+/** The children of a node while deletes are added. */
+const CHILDREN_MAX = 256;
 
 const CHILD: Codec<DeleteTree> = {
   write: (writer, node) => DELETE_TREE.write(writer, node),
@@ -44,14 +46,32 @@ export function treeUpTo(revision: number): DeleteTree {
 
 /** Add deletes in the order of their revisions. @param key As in the store */
 export function addDelete(tree: DeleteTree, key: string, revision: number): void {
+  const node = nodeFor(tree, key, revision);
+  node.last = node.others = revision;
+}
+
+/** The same for all keys with the same first word, which is quicker for many. Returns the prefix that it covers. */
+export function addDeletesLike(tree: DeleteTree, key: string, revision: number): string {
+  WORD.lastIndex = KEYSPACE_LENGTH;
+  const [word = '', punctuation] = WORD.exec(key) ?? [];
+  const prefix = key.slice(
+    0,
+    KEYSPACE_LENGTH + (punctuation === undefined ? Math.min(word.length, SINGLE_CHARACTERS) : word.length),
+  );
+  Object.assign(nodeFor(tree, prefix, revision), treeUpTo(revision));
+  return prefix;
+}
+
+/** Notes the revision in the nodes above it. */
+function nodeFor(tree: DeleteTree, key: string, revision: number): DeleteTree {
   let node = tree;
   for (const { hash } of segmentsOf(key)) {
     node.last = revision;
-    if (!node.children.has(hash) && node.children.size >= CHILDREN_MAX.adding) break;
+    if (!node.children.has(hash) && node.children.size >= CHILDREN_MAX) break;
     if (!node.children.has(hash)) node.children.set(hash, treeUpTo(node.others));
     node = node.children.get(hash) as DeleteTree;
   }
-  node.last = node.others = revision;
+  return node;
 }
 
 export function lastDeleteIn(tree: DeleteTree, { low, high, single }: CompositeRange): number {
@@ -65,29 +85,45 @@ export function lastDeleteIn(tree: DeleteTree, { low, high, single }: CompositeR
   return node.last;
 }
 
-/** Keeps the nodes that are nearest to the root, and among siblings those with the latest deletes. */
-export function prune(tree: DeleteTree, nodesMax: number): void {
-  const kept = [tree];
-  for (const node of kept) {
-    const latestFirst = [...node.children].toSorted(([, one], [, other]) => other.last - one.last);
-    for (const [rank, [hash, child]] of latestFirst.entries()) {
-      if (rank < CHILDREN_MAX.pruned && kept.length < nodesMax) kept.push(child);
-      else {
-        node.others = Math.max(node.others, child.last);
-        node.children.delete(hash);
-      }
-    }
+/**
+ * Keeps at most so many nodes, and returns how many it has kept. Siblings get equal shares, so that a flood of deletes
+ * below one prefix costs no other its nodes. If there are too many, those with the earliest deletes go.
+ */
+export function prune(node: DeleteTree, nodesMax: number): number {
+  const latestFirst = [...node.children].toSorted(([, one], [, other]) => other.last - one.last);
+  let left = Math.max(0, Math.floor(nodesMax) - 1);
+  for (const [hash, { last }] of latestFirst.splice(left)) {
+    node.others = Math.max(node.others, last);
+    node.children.delete(hash);
   }
+  // What a small one leaves of its share goes to the larger ones.
+  const smallestFirst = latestFirst
+    .map(([, child]) => ({ child, size: sizeOf(child) }))
+    .sort((one, other) => one.size - other.size);
+  for (const [at, { child, size }] of smallestFirst.entries()) {
+    const share = Math.floor(left / (smallestFirst.length - at));
+    left -= size <= share ? size : prune(child, share);
+  }
+  return sizeOf(node);
+}
+
+function sizeOf({ children }: DeleteTree): number {
+  let size = 1;
+  for (const child of children.values()) size += sizeOf(child);
+  return size;
 }
 
 /** `isWhole` is false for a last segment that a longer key could continue. */
 function* segmentsOf(key: string): Generator<{ hash: number; end: number; isWhole: boolean }, void, undefined> {
-  for (let [depth, start] = [0, 0]; depth < DEPTH_MAX && start < key.length; depth++) {
-    SEGMENT.lastIndex = start;
-    const segment = depth === 0 ? key.slice(0, KEYSPACE_LENGTH) : (SEGMENT.exec(key)?.[0] as string);
-    start += segment.length;
-    const isWhole = depth === 0 || !/[0-9A-Za-z\u0080-\u00ff]$/.test(segment);
-    yield { hash: crc32c(fromOneByteString(segment)) & 0xffff, end: start, isWhole };
+  const hashOf = (start: number, end: number): number => crc32c(fromOneByteString(key.slice(start, end))) & 0xffff;
+  yield { hash: hashOf(0, KEYSPACE_LENGTH), end: KEYSPACE_LENGTH, isWhole: true };
+  for (let [words, at] = [0, KEYSPACE_LENGTH]; words < WORDS_MAX && at < key.length; words++) {
+    WORD.lastIndex = at;
+    const [word = '', punctuation] = WORD.exec(key) ?? [];
+    const [restAt, end] = [at + Math.min(word.length, SINGLE_CHARACTERS), at + word.length];
+    for (; at < restAt; at++) yield { hash: key.charCodeAt(at), end: at + 1, isWhole: true };
+    if (at < end) yield { hash: hashOf(at, end), end, isWhole: punctuation !== undefined };
+    at = end;
   }
 }
 

@@ -84,7 +84,12 @@ export class IndexBuilder {
     }
     const placesOf = (vshard: number): PlannedPlace[] =>
       plan.places.filter((place) => this.#incomplete.get(vshard)?.has(place) !== true);
-    for (const alike of Map.groupBy(vshards, (vshard) => String(placesOf(vshard).map(({ name }) => name))).values())
+    // An imported instance that cannot be indexed must not stop searches. Its vShard keeps its marks and its note.
+    const staysOpen = (vshard: number): boolean =>
+      this.#incomplete.has(vshard) &&
+      plan.places.every((place) => this.#builds.isBuilt(place, vshard) && !this.#builds.isRight(place, vshard));
+    const ending = vshards.filter((vshard) => !staysOpen(vshard));
+    for (const alike of Map.groupBy(ending, (vshard) => String(placesOf(vshard).map(({ name }) => name))).values())
       await this.#log(true, placesOf(alike[0] as number), alike);
   }
 

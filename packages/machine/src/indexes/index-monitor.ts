@@ -55,7 +55,7 @@ export class IndexMonitor {
       if (store === undefined) continue;
       const builds = new IndexBuilds(store, machine);
       const left = vshards.filter((vshard) =>
-        byEdition.some((own) => !own.some((place) => builds.isBuilt(place, vshard))),
+        byEdition.some((own) => !own.some((place) => builds.isRight(place, vshard))),
       );
       const { builder, obstacles } = keeper.progressOf(store, machine);
       const instances = instancesIn(group, machine);

@@ -1,34 +1,44 @@
 // Removes the words of deleted rows from full-text indexes (sqlite.org/fts5.html, sections 6.9 and 6.12).
 import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from '@flotilla/tenants/internal';
+import { hasExternalContent } from '../connection/node-sqlite.js';
 import type { Database, SqlFunctions } from '../database-api.js';
 
-const INDEXES = `SELECT name FROM sqlite_schema
-  WHERE type = 'table' AND rootpage = 0 AND replace(replace(sql, '"', ''), '\`', '') GLOB '*[Uu][Ss][Ii][Nn][Gg]*[Ff][Tt][Ss][345]*'`;
+const VIRTUAL_TABLES = "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
+const FULL_TEXT = /\bUSING\s*["'`[]?fts[345]\b/i;
 /** An index with at most this many rows of content is built anew, which takes a moment. */
 const REBUILT_ROWS_MAX = 10_000;
 
+interface Index {
+  readonly name: string;
+  readonly sql: string;
+}
+
 /** The functions that each member has beside those of its program. No caller can name them. */
 export const OWN_FUNCTIONS: SqlFunctions = {
-  [HAS_FULL_TEXT.name]: (db) => db.prepare(INDEXES).get() !== undefined,
-  [PURGE_FULL_TEXT.name]: (db) =>
-    db
-      .prepare<{ name: string }>(INDEXES)
-      .all()
-      .flatMap(({ name }) => (purge(db, name) ? [] : [name])),
+  [HAS_FULL_TEXT.name]: (db) => indexesOf(db).length > 0,
+  [PURGE_FULL_TEXT.name]: (db) => indexesOf(db).flatMap((index) => (purge(db, index) ? [] : [index.name])),
 };
+
+function indexesOf(db: Database): Index[] {
+  return db
+    .prepare<Index>(VIRTUAL_TABLES)
+    .all()
+    .filter(({ sql }) => FULL_TEXT.test(sql));
+}
 
 /**
  * Returns false if words may be left. `optimize` merges the parts of an index, but does nothing if there is only one,
  * as with `secure-delete`, which leaves the first word of each page. `rebuild` is safe only with content of its own.
  */
-function purge(db: Database, name: string): boolean {
+function purge(db: Database, { name, sql: definition }: Index): boolean {
   const table = (suffix: string): string => `"${name.replaceAll('"', '""')}${suffix}"`;
   const has = (suffix: string): boolean =>
     db.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(name + suffix) !== undefined;
   const finds = (sql: string): boolean => db.prepare(sql).get() !== undefined;
   const isSecure = has('_config') && finds(`SELECT 1 FROM ${table('_config')} WHERE k = 'secure-delete' AND v`);
   const mayRebuild =
-    has('_content') && (isSecure || !finds(`SELECT 1 FROM ${table('_content')} LIMIT 1 OFFSET ${REBUILT_ROWS_MAX}`));
+    !hasExternalContent(definition) &&
+    (isSecure || !finds(`SELECT 1 FROM ${table('_content')} LIMIT 1 OFFSET ${REBUILT_ROWS_MAX}`));
   db.exec(`INSERT INTO ${table('')} (${table('')}) VALUES ('${mayRebuild ? 'rebuild' : 'optimize'}')`);
   return mayRebuild || !isSecure;
 }

@@ -152,15 +152,23 @@ test('an imported instance for which an index throws stops no search, and the st
       await cluster.of('bad').set({ customer: null as never });
       const lines = await allOf(cluster.client.exportLines({ prefix: '_machine/{bad}' }));
       await cluster.remove('bad');
-      const orders = await cluster.restart('n1', { machine: orderWith({ by: (state) => state.customer.length }) });
+      const by = (state: { customer: string }): number => state.customer.length;
+      const orders = await cluster.restart('n1', { machine: orderWith({ by }) });
       await orders.of('own').set({ customer: 'ada' });
       await orders.find('by').page();
       await cluster.client.importLines(lines.join(''));
       expect((await orders.find('by').page()).items).toEqual(['own']);
       expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 1, obstacle: expect.any(String) }] });
-      await orders.remove('bad');
+      await cluster.of('bad').set({ cents: 2 });
       await wait(20_000);
-      expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 0 }] });
+      expect((await orders.find('by').page()).items).toEqual(['own']);
+      const next = await cluster.restart('n1', { machine: orderWith({ by, cents: (state) => state.cents }) });
+      await wait(20_000);
+      expect([await next.find('by').count(), await next.find('cents').count()]).toEqual([1, 2]);
+      expect((await report()).indexes).toContainEqual(expect.objectContaining({ obstacle: expect.any(String) }));
+      await next.remove('bad');
+      await wait(20_000);
+      expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 0 }, { vshardsLeft: 0 }] });
     },
     ONE,
   ));

@@ -32,18 +32,22 @@ export async function* followSearch(
   };
   let last: Page<unknown> | undefined;
   try {
-    for (let failures = 0; !end.signal.aborted;) {
+    for (let [failures, wasRefused] = [0, false]; !end.signal.aborted;) {
       const round = linkedAbort(end.signal);
       try {
         for await (const page of new SearchRound(connected, order, round.signal, onWatch).pages()) {
-          failures = 0;
+          const isNew = last === undefined || !isSamePage(last, page);
+          // A page of keys is read before its watch is refused, so to read it again is no progress.
+          if (isNew || !wasRefused) failures = 0;
+          if (!isNew) continue;
           refusals.reset();
-          if (last === undefined || !isSamePage(last, page)) yield { ...(last = page), items: [...page.items] };
+          yield { ...(last = page), items: [...page.items] };
         }
       } catch (error) {
         if (end.signal.aborted) break;
         if (!isFlotillaError(error) || !(isPassing(error) || error.code === 'Compacted')) throw error;
-        if ((last === undefined && exceedsWatches(error)) || refusals.isFinal(error)) throw error;
+        wasRefused = exceedsWatches(error);
+        if ((last === undefined && wasRefused) || refusals.isFinal(error)) throw error;
         round.abort(DONE);
         report(false);
         await pause(runtime, limitWaitMs(error) || backoffMs(runtime, WATCH_BACKOFF, ++failures), end.signal);

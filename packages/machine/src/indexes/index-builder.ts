@@ -9,8 +9,8 @@ import { PATCH_BYTES_MAX } from '../instance/pending-changes.js';
 import type { Proposer } from '../leader/proposer.js';
 import { AWAITS_FIELD, checkNoPassingGap, type EntryLists, type Gap, type Indexed } from './entry-lists.js';
 import { type Example, exampleOf, storedResultOf } from './examples.js';
-import { IndexBuilds } from './index-builds.js';
-import type { IndexPlan, PlannedPlace } from './index-plan.js';
+import { type BuildStep, IndexBuilds } from './index-builds.js';
+import { type IndexPlan, type PlannedPlace, signaturesOf } from './index-plan.js';
 import type { InstanceWalks, Visited, Walk } from './instance-walks.js';
 
 /** The indexes that one group should have for one machine. */
@@ -22,6 +22,9 @@ export interface BuildOrder extends Walk {
   readonly vshards: readonly number[];
 }
 
+/** Entries are of a new index, take the place of others, or are missing from an index that is being searched. */
+type EntriesUse = 'new' | 'replacing' | 'missing';
+
 interface BuilderParts {
   readonly walks: InstanceWalks;
   readonly lists: EntryLists;
@@ -30,8 +33,8 @@ interface BuilderParts {
   readonly id: number;
   /** Whether the plan of the order is still that of the members. */
   readonly isCurrent: () => boolean;
-  /** Whether the quota leaves room for more entries, or for those that take the place of others. */
-  readonly hasRoom: (isReplacement: boolean) => boolean;
+  /** Whether the quota leaves room for more entries. */
+  readonly hasRoom: (entries: EntriesUse) => boolean;
   /** See `MachineEditions.doubt`. */
   readonly doubt: (example: Example) => Promise<void> | undefined;
 }
@@ -79,18 +82,23 @@ export class IndexBuilder {
     if (unfinished.length === 0 && (plan.places.length === 0 || (await this.#walk(all, false)))) return;
     let vshards = isChecked && unfinished.length > 0 ? unfinished : all;
     for (; ; vshards = all) {
-      await this.#log(false, plan.places, vshards);
+      await this.#log({ isEnd: false, indexes: plan.places, outdated: [...this.#outdated], vshards });
       if (await this.#walk(vshards, true)) break;
     }
-    const placesOf = (vshard: number): PlannedPlace[] =>
-      plan.places.filter((place) => this.#incomplete.get(vshard)?.has(place) !== true);
-    // An imported instance that cannot be indexed must not stop searches. Its vShard keeps its marks and its note.
-    const staysOpen = (vshard: number): boolean =>
-      this.#incomplete.has(vshard) &&
-      plan.places.every((place) => this.#builds.isBuilt(place, vshard) && !this.#builds.isRight(place, vshard));
-    const ending = vshards.filter((vshard) => !staysOpen(vshard));
-    for (const alike of Map.groupBy(ending, (vshard) => String(placesOf(vshard).map(({ name }) => name))).values())
-      await this.#log(true, placesOf(alike[0] as number), alike);
+    const ends = vshards.map((vshard) => ({ vshard, ...this.#endOf(vshard) }));
+    const byResult = Map.groupBy(ends, ({ indexes, outdated }) => `${signaturesOf(indexes)} ${String(outdated)}`);
+    for (const alike of byResult.values()) {
+      const { indexes, outdated } = alike[0] as (typeof ends)[number];
+      await this.#log({ isEnd: true, indexes, outdated, vshards: alike.map(({ vshard }) => vshard) });
+    }
+  }
+
+  /** An imported instance that cannot be indexed must not stop searches. Its vShard keeps its marks and its note. */
+  #endOf(vshard: number): Pick<BuildStep, 'indexes' | 'outdated'> {
+    const incomplete = [...(this.#incomplete.get(vshard) ?? [])];
+    const kept = incomplete.filter((place) => this.#builds.mayLackImported(place, vshard));
+    const indexes = this.#order.plan.places.filter((place) => kept.includes(place) || !incomplete.includes(place));
+    return { indexes, outdated: kept.map(({ name }) => name) };
   }
 
   /** Resolves to false as soon as one of the built places turns out to be outdated. */
@@ -129,7 +137,7 @@ export class IndexBuilder {
       }
       if (this.#doubted !== undefined) return undefined;
       const mustStore =
-        isSame && right.list.length > 0 && this.#parts.hasRoom(false) && code.mayChangeUnstored(version, state);
+        isSame && right.list.length > 0 && this.#parts.hasRoom('new') && code.mayChangeUnstored(version, state);
       if (mustStore) return this.#write(instance, right, built);
       if (!mayWrite) return undefined;
       // A generated value is stored by the first write of the code that has it.
@@ -164,10 +172,7 @@ export class IndexBuilder {
     // An imported instance gets its entries for as long as a command would.
     const searched = plan.places.filter((place) => this.#builds.isBuilt(place, vshardOfKey(instance.address.key)));
     // The walk goes on, since other instances may have entries to free.
-    if (
-      list.length > instance.entries.length &&
-      !this.#parts.hasRoom(isReplacement(plan, searched, instance.entries))
-    ) {
+    if (list.length > instance.entries.length && !this.#parts.hasRoom(useOf(plan, searched, instance.entries))) {
       const unbuilt = plan.places.filter((place) => !built.includes(place));
       return this.#noteGaps(instance, new Map(unbuilt.map((place) => [place, NO_ROOM])));
     }
@@ -186,11 +191,11 @@ export class IndexBuilder {
     }
   }
 
-  #log(isEnd: boolean, indexes: readonly PlannedPlace[], vshards: readonly number[]): Promise<void> {
+  #log(step: Omit<BuildStep, 'id'>): Promise<void> {
     const { group, machine } = this.#order;
     const { proposer, id } = this.#parts;
-    const address = addressOf(utf8Encode(headKeyOf(tagOfVshard(vshards[0] as number), machine)));
-    return proposer.logBuildStep(group, address, { id, isEnd, indexes, outdated: [...this.#outdated], vshards });
+    const address = addressOf(utf8Encode(headKeyOf(tagOfVshard(step.vshards[0] as number), machine)));
+    return proposer.logBuildStep(group, address, { id, ...step });
   }
 }
 
@@ -198,7 +203,8 @@ function isSameIn(place: PlannedPlace, one: Uint8Array, other: Uint8Array): bool
   return storedResultOf(one, place) === storedResultOf(other, place);
 }
 
-/** Whether each place that is being built has entries of an earlier edition in a list. */
-function isReplacement({ places }: IndexPlan, built: readonly PlannedPlace[], list: Uint8Array): boolean {
-  return places.every((place) => built.includes(place) || storedResultOf(list, place) !== '');
+function useOf({ places }: IndexPlan, searched: readonly PlannedPlace[], list: Uint8Array): EntriesUse {
+  const others = places.filter((place) => !searched.includes(place));
+  if (others.length === 0) return 'missing';
+  return others.every((place) => storedResultOf(list, place) !== '') ? 'replacing' : 'new';
 }

@@ -30,7 +30,10 @@ export interface BuildStep {
   readonly isEnd: boolean;
   /** At the begin, all indexes of the leader. At the end, those that it has found or made right in each instance. */
   readonly indexes: readonly IndexPlace[];
-  /** The names of indexes that count as built, although an instance has other entries than their code gives. */
+  /**
+   * At the begin, the names of indexes that count as built, although an instance has other entries than their code
+   * gives. At the end, of those that stay built without an imported instance.
+   */
   readonly outdated: readonly string[];
   readonly vshards: readonly number[];
 }
@@ -106,6 +109,11 @@ export class IndexBuilds {
     return this.isBuilt(place, vshard) && this.#importNote(vshard) === undefined;
   }
 
+  /** Whether searches read a place, although imported instances may be missing from it. */
+  mayLackImported(place: IndexPlace, vshard: number): boolean {
+    return this.isBuilt(place, vshard) && this.#importNote(vshard) !== undefined;
+  }
+
   rightIn(vshard: number): IndexPlace[] {
     return this.#importNote(vshard) === undefined ? this.#read(vshard).indexes.filter(({ isBuilt }) => isBuilt) : [];
   }
@@ -135,11 +143,11 @@ export class IndexBuilds {
   /**
    * A put fills the note, and the begin of a build empties it. If it is empty at the end, the build has seen all puts.
    */
-  #advanceImportNote(vshard: number, { isEnd }: BuildStep): void {
+  #advanceImportNote(vshard: number, { isEnd, outdated }: BuildStep): void {
     const note = this.#importNote(vshard);
     if (note === undefined) return;
     if (!isEnd) this.#store.put(note.key, EMPTY, 0);
-    else if (note.valueLength === 0 || !this.hasBuild(vshard)) this.#store.delete(note.key);
+    else if ((note.valueLength === 0 && outdated.length === 0) || !this.hasBuild(vshard)) this.#store.delete(note.key);
   }
 
   #importNote(vshard: number): Version | undefined {

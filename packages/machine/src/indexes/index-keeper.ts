@@ -164,10 +164,11 @@ export class IndexKeeper {
       proposer: proposerFor(group),
       id: 2 + Math.floor(runtime.random() * 2 ** 48),
       isCurrent: () => editions.planOf(machine, version) === plan,
-      hasRoom: (isReplacement) =>
+      hasRoom: (entries) =>
         growthRefusal(groups.quota, group, false) === undefined &&
         (groups.quota.state === 'room' ||
-          (isReplacement && groups.quota.uses.every(({ used, limit }) => used < REPLACING_UNTIL * limit))),
+          entries === 'missing' ||
+          (entries === 'replacing' && groups.quota.uses.every(({ used, limit }) => used < REPLACING_UNTIL * limit))),
       doubt: (example) => editions.of(machine)?.doubt(example),
     });
   }

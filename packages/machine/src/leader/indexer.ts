@@ -7,7 +7,7 @@ import type { EntryLists, Indexed } from '../indexes/entry-lists.js';
 import { storedResultOf } from '../indexes/examples.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
 import type { IndexEditions } from '../indexes/index-editions.js';
-import type { IndexPlan, PlannedPlace } from '../indexes/index-plan.js';
+import { type IndexPlan, type PlannedPlace, signaturesOf } from '../indexes/index-plan.js';
 import { PATCH_BYTES_MAX, type PendingChanges } from '../instance/pending-changes.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { Pipeline } from './pipelines.js';
@@ -54,8 +54,20 @@ export function* index(
     isPaused:
       ofBuild === undefined && plan.places.length > 0 ? pausedPlaces(parts, group, pipeline, changes) : undefined,
   });
-  if (asked instanceof Promise) yield asked.then((indexed: Indexed) => changes.setEntries(indexed));
-  else changes.setEntries(asked);
+  const set = (indexed: Indexed): void => changes.setEntries(keepingMarksOfImport(indexed, plan, pipeline));
+  if (asked instanceof Promise) yield asked.then(set);
+  else set(asked);
+}
+
+/** Searches go on without an imported instance for which an index throws, also when that instance is written. */
+function keepingMarksOfImport(indexed: Indexed, { places }: IndexPlan, { store, address }: Pipeline): Indexed {
+  if (indexed.gaps.size === 0) return indexed;
+  const builds = new IndexBuilds(store, address.machine);
+  const kept = places.filter((place) => {
+    const gap = indexed.gaps.get(place);
+    return gap === undefined || ('error' in gap && builds.mayLackImported(place, vshardOfKey(address.key)));
+  });
+  return { ...indexed, signatures: signaturesOf(kept) };
 }
 
 /** An index that is not built takes none of the room that the application needs. */

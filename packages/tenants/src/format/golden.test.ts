@@ -3,7 +3,7 @@ import { ByteWriter, concat, MalformedBytes, toHex } from '@flotilla/bytes';
 import { decode, encode } from '@flotilla/bytes/internal';
 import { encodeJointEnvelope } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { TENANT_BLOCK } from '@flotilla/protocol/internal';
+import { PACKED_PAGES, TENANT_BLOCK } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryDisk } from '../../test/memory-disk.js';
@@ -13,7 +13,7 @@ import { readCheckpoint, writeCheckpoint } from '../replica/checkpoint-file.js';
 import { COPY_STEP } from './file-pieces.js';
 import { changedPagesOf, writePageChange } from './page-changes.js';
 import { PAGE_BYTES, termOfSum } from './page-sums.js';
-import { encodeFrames, FrameReader } from './snapshot-frames.js';
+import { encodeFrames, FrameReader, type SnapshotFrame } from './snapshot-frames.js';
 import { decodeEntry, encodeEntry, type TenantEntry } from './tenant-entry.js';
 import { encodeRecord } from './tenant-record.js';
 
@@ -41,16 +41,18 @@ function pageChange(): Uint8Array {
   return writer.take();
 }
 
-async function snapshot(): Promise<Uint8Array> {
+const FRAMES: SnapshotFrame[] = [
+  { kind: 'tenant', key },
+  { kind: 'piece', page: 1, bytes: changes },
+  { kind: 'tenantEnd', pages: 1 },
+  { kind: 'staged', stamp: 5, offset: 0, bytes: changes },
+];
+const sparse = { page: 1, bytes: concat([new Uint8Array(32), changes]) };
+const FRAMES_OF_LEVEL_9: SnapshotFrame[] = [{ kind: 'partial' }, { kind: 'packedPiece', ...sparse }];
+
+async function snapshot(frames = FRAMES): Promise<Uint8Array> {
   const chunks = [];
-  const frames = encodeFrames([
-    { kind: 'tenant', key },
-    { kind: 'piece', page: 1, bytes: changes },
-    { kind: 'tenantEnd', pages: 1 },
-    { kind: 'staged', stamp: 5, offset: 0, bytes: changes },
-    { kind: 'end', largeChanges },
-  ]);
-  for await (const chunk of frames) chunks.push(chunk);
+  for await (const chunk of encodeFrames([...frames, { kind: 'end', largeChanges }])) chunks.push(chunk);
   return concat(chunks);
 }
 
@@ -85,6 +87,8 @@ test('the formats of tenants keep their bytes', async () => {
     copy: toHex(encode(COPY_STEP, { kind: 'pieces', pieces: [{ page: 1, bytes: changes }], record })),
     order: toHex(encode(WRITE_ORDER, { kind: 'replace', id: 'a', size: 2, baseline: 1 })),
     backup: toHex(encode(TENANT_BLOCK, { kind: 'end', size: 2, record: changes })),
+    packedBackup: toHex(encode(PACKED_PAGES, sparse)),
+    partialSnapshot: toHex(await snapshot(FRAMES_OF_LEVEL_9)),
     names: ['', 'a-1', 'A_.é/'].map(fileNameOf),
   }).toMatchInlineSnapshot(`
     {
@@ -107,7 +111,9 @@ test('the formats of tenants keep their bytes', async () => {
         "_41_5f_2e_c3_a9_2f",
       ],
       "order": "0101610201",
+      "packedBackup": "012220020102",
       "page": "02070000000800040000010000ffff",
+      "partialSnapshot": "666c7401010000000607000000050122200201020b000000040102c3a9050109010100",
       "record": "03ac0202070000000109000000e807",
       "snapshot": "666c7401040000000002c3a904000000010101020200000002010500000003050001020b000000040102c3a9050109010100",
       "term": 2902783164,
@@ -138,6 +144,7 @@ test('mutated bytes are read, or refused with a typed error', async () => {
     ...ENTRIES.map((entry): [Uint8Array, typeof decodeEntry] => [encodeEntry(entry), decodeEntry]),
     [pageChange(), (bytes) => [...changedPagesOf(bytes)].map(({ patch }) => patch(new Uint8Array(PAGE_BYTES)))],
     [await snapshot(), readSnapshot],
+    [await snapshot(FRAMES_OF_LEVEL_9), readSnapshot],
     [
       encode(WRITE_ORDER, { kind: 'upload', id: 'a', offset: 0, bytes: changes }),
       (bytes) => decode(WRITE_ORDER, bytes),

@@ -1,6 +1,5 @@
 import { METADATA_GROUP, placementObstacles, type PlannedMove, type ReplicaPlanInput } from '@flotilla/routing';
 import { nodesInState, type PlanScope, ReplicaPlan } from '@flotilla/routing/internal';
-import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import { eachOf } from './each-of.js';
@@ -9,11 +8,9 @@ import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 import type { Troubles } from './node-troubles.js';
 import { backPressureOf, loadThresholdsOf, type RebalanceSettings } from './rebalance-settings.js';
+import { factorForRepair } from './repair-factor.js';
 import type { TroubledReplicas } from './replica-troubles.js';
 import type { SweepReport } from './sweep-report.js';
-
-/** In a cluster with so many groups, small ones count as one move up to this size and this number. */
-const REPAIR = { groupsMin: 32, bytesPerMove: 32 * 1_048_576, factorMax: 16 };
 
 /** The input of `planSweep`. */
 export interface SweepFindings extends Omit<Troubles, 'dying'>, TroubledReplicas {
@@ -52,23 +49,6 @@ export function planSweep(findings: SweepFindings, settings: RebalanceSettings, 
   if (moves.length > 0) return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
   const idle = withoutMoves(findings, input, [...plan.moving]);
   return { ...idle, remark: [...troubleRemarks(findings), idle.remark].join('; ') };
-}
-
-/**
- * The move of a small group is mostly waiting, so replacing a lost server with many of them would take a round for
- * every four. More of them move at a time then, unless the operator has chosen the limits.
- */
-function factorForRepair({ state, loads, sizes, dead }: SweepFindings, settings: RebalanceSettings): number {
-  const isUsual = (['rebalanceMovesMax', 'rebalanceBusyMovesMax'] as const).every(
-    (name) => settings[name] === DEFAULT_CLUSTER_CONFIG[name],
-  );
-  const isLost = (node: number): boolean =>
-    (dead.has(node) || state.topology.nodes.get(node)?.state === 'draining') &&
-    !loads.some((load) => load.node === node);
-  const lacking = [...state.routing.groups].flatMap(([group, { voters }]) => (voters.some(isLost) ? [group] : []));
-  if (!isUsual || lacking.length === 0 || state.routing.groups.size < REPAIR.groupsMin) return 1;
-  const largest = Math.max(1, ...lacking.map((group) => sizes.get(group) ?? 0));
-  return Math.max(1, Math.min(REPAIR.factorMax, Math.floor(REPAIR.bytesPerMove / largest)));
 }
 
 /** Without these, an operator would be told to start a server that runs, or that all is well while one stays empty. */

@@ -107,6 +107,8 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     if (store !== undefined) await this.#keys.restore(oneChunk(store));
     await removeLeftovers(disk, folder);
     this.#adopt({ group, folder, removedAt }, { directory: new Directory(this.#keys, totals), largeChanges, doubted });
+    const replica = this.#opened();
+    replica.base = replica.filesRevision;
     return checkpoint?.record;
   }
 
@@ -143,7 +145,8 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   pinCheckpoint(): (record: Uint8Array) => Promise<void> {
-    const { folder, directory, files, large, removedAt, isOpen } = this.#opened();
+    const replica = this.#opened();
+    const { folder, directory, files, large, removedAt, isOpen, filesRevision } = replica;
     invariant(isOpen, 'no checkpoint covers files that may have half of a change');
     invariant(!this.#withOpenCheckpoint.has(files), 'a checkpoint begins only after the last one has synced its files');
     this.#withOpenCheckpoint.add(files);
@@ -159,6 +162,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
         const store = concat(chunks);
         await writeCheckpoint(this.#disk, folder, { ...state, record, store }, unsynced);
         this.#withOpenCheckpoint.delete(files);
+        replica.base = filesRevision;
         for (const path of staged.removable()) this.#disk.remove(path);
       } catch (error) {
         throw asFinal(error, folder);

@@ -45,6 +45,11 @@ export class TenantReplica {
   wantsShortLog: boolean = false;
   /** The other members that decline to lead its group. */
   unfitLeaders: readonly number[] = [];
+  /**
+   * The `filesRevision` of its last checkpoint. See `PartialSnapshots`. A power cut during the installation of a
+   * snapshot loses later changes, and the log that could replay them.
+   */
+  base = 0;
   /** How often each large tenant has changed since the last round of upkeep. */
   readonly largeTenantChanges: Map<string, number> = new Map();
   readonly #released: (path: string) => void;
@@ -61,8 +66,8 @@ export class TenantReplica {
     this.#released = parts.released;
   }
 
-  /** The revision of the store up to which it has all changes of its files. See `PartialSnapshots`. */
-  get base(): number {
+  /** The revision of the store up to which its files have all changes. */
+  get filesRevision(): number {
     const { directory, large } = this;
     const unfinished = large.all.filter(({ key }) => large.isUnfinished(key));
     const before = unfinished.map(({ key }) => directory.revisionOf(key) - 1);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts, until } from '@flotilla/fleet';
+import { freePorts, type RuntimeName, until } from '@flotilla/fleet';
 import type { Load } from '../figures/load.js';
 import { Remote } from '../processes/remote.js';
 import type { TenantProcess } from './tenant-member.js';
@@ -9,22 +9,33 @@ const PROGRAM = fileURLToPath(new URL('./tenants/tenant-member.js', import.meta.
 
 type Member = Remote<TenantProcess>;
 
+interface Settings {
+  readonly numGroups: number;
+  readonly tables: number;
+  readonly runtime: RuntimeName;
+}
+
 /** Three members with tenants. */
 export class TenantCluster implements AsyncDisposable {
   readonly members: Member[] = [];
   readonly #folder: string;
   readonly #seeds: string[];
-  readonly #numGroups: number;
+  readonly #settings: Settings;
   #hasThreads = false;
 
-  private constructor(folder: string, ports: readonly number[], numGroups: number) {
+  private constructor(folder: string, ports: readonly number[], settings: Settings) {
     this.#folder = folder;
     this.#seeds = ports.map((port) => `ws://127.0.0.1:${port}`);
-    this.#numGroups = numGroups;
+    this.#settings = settings;
   }
 
-  static async in(folder: string, numGroups: number): Promise<TenantCluster> {
-    return new TenantCluster(folder, await freePorts(3), numGroups);
+  static async in(
+    folder: string,
+    numGroups: number,
+    tables: number = 1,
+    runtime: RuntimeName = 'node',
+  ): Promise<TenantCluster> {
+    return new TenantCluster(folder, await freePorts(3), { numGroups, tables, runtime });
   }
 
   /** Stops those that run, and starts all. */
@@ -37,9 +48,16 @@ export class TenantCluster implements AsyncDisposable {
   /** Kills the one that runs in that place. */
   async start(place: number): Promise<void> {
     await this.members[place]?.kill();
-    const member = (this.members[place] = Remote.start<TenantProcess>([PROGRAM]));
+    const { runtime, ...settings } = this.#settings;
+    const member = (this.members[place] = Remote.start<TenantProcess>([PROGRAM], runtime));
     const where = { listen: this.#seeds[place] as string, seeds: this.#seeds, folder: join(this.#folder, `${place}`) };
-    await member.call('start', { ...where, numGroups: this.#numGroups, hasThreads: this.#hasThreads });
+    await member.call('start', { ...where, ...settings, hasThreads: this.#hasThreads });
+  }
+
+  /** Creates the tenants from `from` to before `to`. Each member creates a third, with so many callers. */
+  async create(from: number, to: number, callers: number): Promise<void> {
+    const startOf = (third: number): number => from + Math.ceil((third * (to - from)) / 3);
+    await Promise.all(this.members.map((member, at) => member.call('create', startOf(at), startOf(at + 1), callers)));
   }
 
   leaderOf(tenant: number): Promise<Member> {
@@ -59,14 +77,15 @@ export class TenantCluster implements AsyncDisposable {
   }
 }
 
-/** Has members insert into the tenants from `from` to before `to`, until the promise that `meanwhile` returns ends. */
+/** Has members call the tenants from `from` to before `to`, until the promise that `meanwhile` returns ends. */
 export async function loadOn(
   members: readonly Member[],
   { from, to, callers }: Readonly<Record<'from' | 'to' | 'callers', number>>,
   meanwhile: () => Promise<unknown>,
+  kind: 'command' | 'query' = 'command',
 ): Promise<Pick<Load, 'perSecond' | 'worst'>> {
   const loads = Promise.all(
-    members.map((member) => member.call('load', from, to, Math.ceil(callers / members.length))),
+    members.map((member) => member.call('load', from, to, Math.ceil(callers / members.length), kind)),
   );
   await meanwhile();
   await Promise.all(members.map((member) => member.call('endLoad')));

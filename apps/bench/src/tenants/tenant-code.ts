@@ -1,6 +1,6 @@
 // The code of the benchmark's tenants. Threads import it too.
 import type { Database } from 'flotilla/sqlite';
-import { INSERT, SCHEMA } from '../sqlite/rows.js';
+import { INSERT, LAST_ROW, SCHEMA } from '../sqlite/rows.js';
 
 export const migrations: string[] = [SCHEMA];
 
@@ -12,3 +12,5 @@ export const commands = {
              INSERT INTO rows (value) SELECT randomblob(1000) FROM n`),
   run: (db: Database, sql: string): void => db.exec(sql),
 };
+
+export const queries = { last: (db: Database): unknown => db.prepare(LAST_ROW).get() };

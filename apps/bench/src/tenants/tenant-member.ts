@@ -5,8 +5,8 @@ import { vshardOfKey } from 'flotilla';
 import { replicateSqlite, type TenantsMember } from 'flotilla/sqlite';
 import { type Load, runLoad } from '../figures/load.js';
 import { answerCalls, cpuSeconds } from '../processes/remote.js';
-import { SMALL } from '../sqlite/rows.js';
-import { commands, migrations } from './tenant-code.js';
+import { schemaWith, SMALL } from '../sqlite/rows.js';
+import { commands, queries } from './tenant-code.js';
 
 /** The calls that the benchmark makes to this process. Tenants are named by their numbers. */
 export interface TenantProcess {
@@ -15,6 +15,7 @@ export interface TenantProcess {
     seeds: string[];
     folder: string;
     numGroups: number;
+    tables: number;
     hasThreads: boolean;
   }): Promise<void>;
   stop(): Promise<void>;
@@ -27,8 +28,8 @@ export interface TenantProcess {
   create(from: number, to: number, callers: number): Promise<void>;
   fill(tenant: number, mib: number): Promise<void>;
   run(tenant: number, sql: string): Promise<void>;
-  /** Inserts small rows into tenants at random, until `endLoad`. */
-  load(from: number, to: number, callers: number): Promise<Load>;
+  /** Inserts small rows into tenants at random, or reads their last, until `endLoad`. */
+  load(from: number, to: number, callers: number, kind: 'command' | 'query'): Promise<Load>;
   endLoad(): void;
 }
 
@@ -36,14 +37,15 @@ const PATIENT = { timeoutMs: 1_800_000 };
 /** One command fills this much. */
 const FILL = { mib: 16, rows: 16_384 };
 
-let member: TenantsMember<typeof commands, Record<never, never>>;
+let member: TenantsMember<typeof commands, typeof queries>;
 let loadEnd = Promise.withResolvers<void>();
 const tenant = (number: number): ReturnType<typeof member.of> => member.of(`t${number}`, PATIENT);
 
 answerCalls<TenantProcess>({
-  async start({ hasThreads, ...options }) {
+  async start({ hasThreads, tables, ...options }) {
     const module = new URL('tenant-code.js', import.meta.url);
-    member = await replicateSqlite({ ...options, migrations, commands, ...(hasThreads && { module }) });
+    const migrations = [schemaWith(tables)];
+    member = await replicateSqlite({ ...options, migrations, commands, queries, ...(hasThreads && { module }) });
     await member.ready();
   },
   stop: () => member.stop(),
@@ -78,12 +80,13 @@ answerCalls<TenantProcess>({
     for (let done = 0; done < mib; done += FILL.mib) await tenant(number).fill(FILL.rows);
   },
   run: (number, sql) => tenant(number).run(sql),
-  load(from, to, callers) {
+  load(from, to, callers, kind) {
     loadEnd = Promise.withResolvers();
     const one = to === from + 1 ? tenant(from) : undefined;
-    return runLoad(callers, loadEnd.promise, () =>
-      (one ?? tenant(from + Math.floor(Math.random() * (to - from)))).insert(SMALL),
-    );
+    return runLoad(callers, loadEnd.promise, () => {
+      const called = one ?? tenant(from + Math.floor(Math.random() * (to - from)));
+      return kind === 'command' ? called.insert(SMALL) : called.last();
+    });
   },
   endLoad: () => loadEnd.resolve(),
 });

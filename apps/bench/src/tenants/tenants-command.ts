@@ -22,25 +22,14 @@ async function measure(flags: Flags): Promise<Table> {
   const [count, active, callers] = [flags.number('tenants'), flags.number('active'), flags.number('callers')];
   await using folder = await temporaryFolder();
   await using cluster = await TenantCluster.in(join(folder.path, 'tenants'), flags.number('groups'));
-  const create = (from: number, to: number): Promise<unknown> =>
-    Promise.all(
-      cluster.members.map((member, at) =>
-        member.call(
-          'create',
-          from + Math.ceil((at * (to - from)) / 3),
-          from + Math.ceil(((at + 1) * (to - from)) / 3),
-          callers,
-        ),
-      ),
-    );
   await cluster.restart(false);
   await sleep(SETTLE_MS);
   const empty = await idleCost(cluster);
-  await create(0, active);
+  await cluster.create(0, active, callers);
   const rates = await ratesOf(cluster, join(folder.path, 'single'), flags);
   const pausesMs = await pausesAfterKills(cluster, flags.number('kills'));
   await cluster.restart(false);
-  await create(active, count);
+  await cluster.create(active, count, callers);
   const full = await idleCost(cluster);
   const many = `${cellText(count)} tenants`;
   return {

@@ -37,8 +37,9 @@ test('imported instances get their entries while the quota is nearly full', asyn
   const db = await member.client();
   await member.of('model').set('text');
   await member.find('byText').page();
-  const lines = (await Array.fromAsync(db.exportLines({ prefix: '_machine/{model}' }))).join('').split('\n');
-  const head = lines.find((line) => line.includes('{model}"'))!;
+  let exported = '';
+  for await (const lines of db.exportLines({ prefix: '_machine/{model}' })) exported += lines;
+  const head = exported.split('\n').find((line) => line.includes('{model}"'))!;
   // A new index pauses at 90 %.
   for (let at = 0; at < 77; at++) await db.put(`filler/${at}`, new Uint8Array(100_000));
   await db.importLines(head.replace('{model}', '{imported}'));

@@ -41,7 +41,7 @@ test('a page is shown although its instances leave before their states have come
       const remote = await pageOf(cluster, runtime);
       await orders.find('byCents').page();
       cluster.network.setLatency(40);
-      let pages: Page<{ key: string }>[] = [];
+      let pages: Page<{ key: string | undefined }>[] = [];
       for (let at = 0; at < 200; at++, await wait(10)) {
         void orders.of(`${at}`).set({ cents: 1 });
         void orders.of(`${at - 2}`).set({ cents: 0 });
@@ -165,7 +165,8 @@ test('an imported instance for which an index throws stops no search, and the st
       const next = await cluster.restart('n1', { machine: orderWith({ by, cents: (state) => state.cents }) });
       await wait(20_000);
       expect([await next.find('by').count(), await next.find('cents').count()]).toEqual([1, 2]);
-      expect((await report()).indexes).toContainEqual(expect.objectContaining({ obstacle: expect.any(String) }));
+      const stuck = expect.objectContaining({ obstacle: expect.any(String) });
+      expect(await report()).toMatchObject({ indexes: expect.arrayContaining([stuck]) });
       await next.remove('bad');
       await wait(20_000);
       expect(await report()).toMatchObject({ indexes: [{ vshardsLeft: 0 }, { vshardsLeft: 0 }] });

@@ -43,7 +43,7 @@ test.for([
   onTestFinished(() => void process.off('unhandledRejection', unhandled));
   return withCluster(chat, async ({ cluster, wait }) => {
     await cluster.of('a').ask();
-    for (const text of ['one', end, 'late', 'later']) {
+    for (const text of ['one', end!, 'late', 'later']) {
       await wait(100);
       if (text === 'stop') await cluster.of('a').stop();
       else send(text);

@@ -9,7 +9,8 @@ function factor({ groups = 64, mib = 1, dead = [3], draining = 0, answering = [1
     routing: { groups: new Map(ids.map((id) => [id, { voters: [1, 2, 3] }])) },
   };
   const [loads, sizes] = [answering.map((node) => ({ node })), new Map([[1, mib * 1_048_576]])];
-  return factorForRepair({ state, loads, sizes, dead: new Set(dead) }, { ...DEFAULT_CLUSTER_CONFIG, ...settings });
+  const findings = { state, loads, sizes, dead: new Set(dead) };
+  return factorForRepair(findings as never, { ...DEFAULT_CLUSTER_CONFIG, ...settings });
 }
 
 test.each([

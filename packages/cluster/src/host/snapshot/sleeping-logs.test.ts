@@ -4,7 +4,7 @@ import { SleepingLogs } from './sleeping-logs.js';
 
 test('a long log is dropped once, when its group sleeps', async () => {
   const world = new VirtualWorld({ seed: 1 });
-  const released: string[] = [];
+  const released: unknown[] = [];
   const logs = new SleepingLogs(world.createRuntime(), async ({ id }) => released.push(id));
   const groupOf = (id: string, bytes: number, state = 'running') => ({
     id,
@@ -13,7 +13,7 @@ test('a long log is dropped once, when its group sleeps', async () => {
     raw: { quiesced: false },
   });
   const groups = [groupOf('long', 1e6), groupOf('short', 1e3), groupOf('stopped', 1e6, 'stopped')];
-  for (const group of groups) logs.applied(group);
+  for (const group of groups) logs.applied(group as never);
   await world.advance(10_000);
   expect(released).toEqual([]);
   for (const group of groups) group.raw.quiesced = true;

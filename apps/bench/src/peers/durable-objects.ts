@@ -80,7 +80,8 @@ const main :Workerd.Worker = (
   modules = [(name = "worker.js", esModule = embed "worker.js")],
   compatibilityDate = "2026-11-01",
   bindings = [(name = "SQL", json = embed "sql.json"), (name = "TENANTS", durableObjectNamespace = "Tenant")],
-  durableObjectNamespaces = [(className = "Tenant", uniqueKey = "tenants", enableSql = true)],
+  # Otherwise it would close its objects while the others have their turns, and every call would be a first one.
+  durableObjectNamespaces = [(className = "Tenant", uniqueKey = "tenants", enableSql = true, preventEviction = true)],
   durableObjectStorage = (localDisk = "data"),
 );`;
 }

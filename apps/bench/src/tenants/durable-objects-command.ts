@@ -24,7 +24,7 @@ const LOADS = [
 async function measure(flags: Flags): Promise<Table> {
   const rows = [];
   for (const tables of flags.numbers('tables')) rows.push(...(await rowsFor(tables, flags)));
-  return { rows, notes: ['Flotilla keeps three copies, and workerd keeps one.'] };
+  return { rows, notes: ['Flotilla keeps three copies. workerd keeps one, and has all its objects open.'] };
 }
 
 async function rowsFor(tables: number, flags: Flags): Promise<Row[]> {

@@ -78,7 +78,7 @@ export class TenantHandler implements CallHandler {
   constructor(options: TenantOptions, replicas: Replicas) {
     this.#options = options;
     this.#replicas = replicas;
-    // A refusal also shows in the readiness, so it is no unhandled rejection if nobody awaits this.
+    // The readiness also reports a refusal, so it must not become an unhandled rejection here.
     this.#accepted.promise.catch(() => undefined);
   }
 

@@ -37,7 +37,7 @@ export async function* followSearch(
       try {
         for await (const page of new SearchRound(connected, order, round.signal, onWatch).pages()) {
           const isNew = last === undefined || !isSamePage(last, page);
-          // A page of keys is read before its watch is refused, so to read it again is no progress.
+          // The read succeeds even if its watch is then refused, so an unchanged page must not reset the backoff.
           if (isNew || !wasRefused) failures = 0;
           if (!isNew) continue;
           refusals.reset();

@@ -17,7 +17,7 @@ export interface DeleteTree {
   readonly children: Map<number, DeleteTree>;
 }
 
-/** The keyspace is the first segment. A word ends with an ASCII character that is no letter or digit. */
+/** The keyspace is the first segment. Any ASCII character other than a letter or digit ends a word. */
 const KEYSPACE_LENGTH = /* @__PURE__ */ keyspacePrefix(0).length;
 const WORD = /[0-9A-Za-z\u0080-\u00ff]*(?:([^0-9A-Za-z\u0080-\u00ff])|$)/y;
 const SINGLE_CHARACTERS = 2;

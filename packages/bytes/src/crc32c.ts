@@ -33,12 +33,13 @@ export function crc32c(bytes: Uint8Array, previous: number = 0, start: number = 
   if (end - start >= SLICED_BYTES_MIN) {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     for (; at + 16 <= end; at += 16) {
+      const b = view.getInt32(at + 4, true);
+      const c = view.getInt32(at + 8, true);
+      const d = view.getInt32(at + 12, true);
+      // Zeros add nothing, and the pages of a small database are mostly zeros.
+      const rest = (b | c | d) === 0 ? 0 : sliced(t, d, 0) ^ sliced(t, c, 1024) ^ sliced(t, b, 2048);
       // The first word comes last: only it depends on the round before.
-      crc =
-        sliced(t, view.getInt32(at + 12, true), 0) ^
-        sliced(t, view.getInt32(at + 8, true), 1024) ^
-        sliced(t, view.getInt32(at + 4, true), 2048) ^
-        sliced(t, view.getInt32(at, true) ^ crc, 3072);
+      crc = rest ^ sliced(t, view.getInt32(at, true) ^ crc, 3072);
     }
   }
   while (at < end) {

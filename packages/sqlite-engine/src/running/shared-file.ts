@@ -71,6 +71,8 @@ export class SharedFile implements Disposable {
   #pagesMax = 0;
   #dataVersion: bigint | undefined;
   #mayHaveCounters = true;
+  /** A statement that has not ended. It keeps the lock on the file during a run, which saves each statement taking it. */
+  #reading: Generator<unknown[], void, undefined> | undefined;
 
   /** @param path A free one on the disk of the tenants @throws {FlotillaError} StorageFailed, StorageFull */
   constructor(path: string) {
@@ -105,6 +107,7 @@ export class SharedFile implements Disposable {
   load({ key, paths, kind }: Tenant & Pick<RunOrder, 'kind'>, shape: FileShape, pagesMax: number): boolean {
     const { connection } = this;
     invariant(!connection.native.isTransaction && !this.isSpent, 'a tenant is loaded between the runs of others');
+    this.#reading?.return();
     [this.#old, this.#earlier, this.#tenant, this.#shape] = [this.#earlier, this.#old, { key, paths }, shape];
     const bytes = this.#read(paths.file, shape);
     const earlierPages = this.#schemaPages;
@@ -123,7 +126,8 @@ export class SharedFile implements Disposable {
     // `changes()` and `last_insert_rowid()` would tell of the last command.
     if (this.#mayHaveCounters) connection.own('REPLACE INTO flotilla_reset VALUES (0)');
     this.#mayHaveCounters = kind === 'commands';
-    const [{ data_version: version }] = connection.own('PRAGMA data_version') as [{ data_version: bigint }];
+    this.#reading = connection.ownArrays('PRAGMA data_version');
+    const [version] = this.#reading.next().value as [bigint];
     invariant(version !== this.#dataVersion, 'SQLite has dropped the pages of the last tenant');
     this.#dataVersion = version;
     connection.hasUndoneWrites = false;
@@ -204,6 +208,7 @@ export class SharedFile implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#reading?.return();
     this.connection.close();
     this.#file[Symbol.dispose]();
   }

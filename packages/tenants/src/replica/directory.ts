@@ -25,6 +25,8 @@ export class Directory implements Totals {
   readonly #keys: KvStateMachine;
   /** The number of tenants, by their schema. Undefined until it is needed, since a checkpoint does not have it. */
   #bySchema: Map<number, number> | undefined;
+  /** A call looks its tenant up several times in a row. Only `set` changes a record. */
+  #last: { readonly key: string; readonly record: TenantRecord | undefined } | undefined;
 
   constructor(keys: KvStateMachine, { pages, byMigrations }: Totals) {
     this.#keys = keys;
@@ -33,8 +35,11 @@ export class Directory implements Totals {
   }
 
   get(key: string): TenantRecord | undefined {
-    const stored = this.#keys.store.latest(storedKeyOfTenant(key));
-    return stored && decodeRecord(stored.value);
+    if (this.#last?.key !== key) {
+      const stored = this.#keys.store.latest(storedKeyOfTenant(key));
+      this.#last = { key, record: stored && decodeRecord(stored.value) };
+    }
+    return this.#last.record;
   }
 
   /** That of the store. */
@@ -51,8 +56,9 @@ export class Directory implements Totals {
   set(key: string, record: TenantRecord | undefined): void {
     const { store } = this.#keys;
     const stored = storedKeyOfTenant(key);
-    const before = store.latest(stored);
-    if (before !== undefined) this.count(decodeRecord(before.value), -1);
+    const before = this.get(key);
+    this.#last = { key, record };
+    if (before !== undefined) this.count(before, -1);
     if (record === undefined) store.delete(stored);
     else {
       store.put(stored, encodeRecord(record), 0);

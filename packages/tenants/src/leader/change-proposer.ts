@@ -10,6 +10,7 @@ import { type Change, encodeEntry, type TenantEntry } from '../format/tenant-ent
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
+import { GroupCommit } from './group-commit.js';
 import type { MemberRoom } from './member-room.js';
 import { RoomReservation } from './room-reservation.js';
 import type { Run } from './runner.js';
@@ -35,10 +36,12 @@ export interface PlannedChange {
 export class ChangeProposer {
   readonly #member: TenantMember;
   readonly #room: MemberRoom;
+  readonly #groupCommit: GroupCommit;
 
   constructor(member: TenantMember, room: MemberRoom) {
     this.#room = room;
     this.#member = member;
+    this.#groupCommit = new GroupCommit(member.runtime);
   }
 
   /** Resolves to false if the entry was computed from another state, or if one of the requests was not new. */
@@ -49,12 +52,10 @@ export class ChangeProposer {
   /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */
   async commit(change: PlannedChange, first: Chunk, run: Run, requests: readonly SessionCommand[]): Promise<boolean> {
     this.#room.logged(first.changes.length);
-    if (first.after !== undefined)
-      return await this.propose(
-        change.group,
-        { kind: 'change', ...change.with(first.after), changes: first.changes },
-        requests,
-      );
+    if (first.after !== undefined) {
+      const entry: TenantEntry = { kind: 'change', ...change.with(first.after), changes: first.changes };
+      return await this.#groupCommit.join(change.group, () => this.propose(change.group, entry, requests));
+    }
     using room = new RoomReservation(this.#room, change.group, run.writtenPages * PAGE_BYTES);
     const { chunks, after } = await this.#stage(change, first, run, room).catch((error: unknown) => {
       throw withOutcome(toFlotillaError(error), 'definite');

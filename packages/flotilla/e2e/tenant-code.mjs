@@ -20,6 +20,7 @@ export const commands = {
 };
 
 export const queries = {
+  changesOfConnection: (db) => db.prepare('SELECT total_changes() AS count').get().count,
   names: (db) =>
     db
       .prepare('SELECT name FROM calls ORDER BY number')

@@ -21,6 +21,17 @@ test.for(RUNTIMES)('on %s, an endless query is interrupted each time, and its te
   await stop(0);
 });
 
+test.for(RUNTIMES)('on %s, threads keep open more tenants than their caches hold', async (runtime) => {
+  const { start, connect } = await tenantMembers(1, 1);
+  await start(0, {}, runtime);
+  const { tenants } = await connect();
+  const all = Array.from({ length: 40 }, (_, at) => tenants.of(`t${at}`, PATIENT));
+  // One call at a time, since a tenant leaves a thread that is slow.
+  for (const tenant of all) await tenant.fill(35_000);
+  for (let round = 0; round < 3; round++) for (const tenant of all) await tenant.add(`${round}`);
+  for (const tenant of all) expect(await tenant.changesOfConnection()).toBeGreaterThanOrEqual(3);
+});
+
 test('a command that cannot be interrupted fails once nobody waits for it, and does not run again', async () => {
   const { start, connect } = await tenantMembers(1, 1);
   await start(0);

@@ -12,7 +12,7 @@ import type { TenantsOptions } from './tenants/tenants-api.js';
  * @example
  * import { sqliteInMemory } from 'flotilla/sqlite';
  * const notes = await sqliteInMemory({
- *   numGroups: 64,
+ *   numGroups: 16,
  *   migrations: ['CREATE TABLE notes (text TEXT)'],
  *   commands: { add: (db, text: string) => db.prepare('INSERT INTO notes VALUES (?)').run(text) },
  * });

@@ -10,7 +10,7 @@ import type { TenantsMember, TenantsOptions } from './tenants/tenants-api.js';
  * @example
  * import { replicateSqlite } from 'flotilla/sqlite';
  * const notes = await replicateSqlite({
- *   listen: 'ws://127.0.0.1:7101', folder: 'data', numGroups: 64,
+ *   listen: 'ws://127.0.0.1:7101', folder: 'data', numGroups: 16,
  *   migrations: ['CREATE TABLE notes (text TEXT)'],
  *   commands: { add: (db, text: string) => db.prepare('INSERT INTO notes VALUES (?)').run(text) },
  * });

@@ -18,7 +18,7 @@ export interface TenantsOptions<Commands extends SqlFunctions, Queries extends S
       | 'folder'
     >,
     Pick<SqliteDefinition<Commands, Queries>, 'migrations' | 'commands' | 'queries'> {
-  /** How many groups the tenants are spread over. It never changes, so take 64, unless one would get over 10 GiB. */
+  /** How many groups the tenants are spread over. It never changes, so take 16, unless one would get over 10 GiB. */
   readonly numGroups: number;
   /** The data folder. It must be on a local disk that has hard links. */
   readonly folder: string;

@@ -15,6 +15,7 @@ export const commands = {
   /** No interruption reaches the recursion in a view. */
   spin: (db) => db.exec(`CREATE VIEW v AS ${counting(1e18)} SELECT count(*) FROM n; SELECT * FROM v`),
   fill: (db, count) => db.exec(`${counting(count)} INSERT INTO calls (name) SELECT hex(randomblob(16)) FROM n`),
+  grow: (db, bytes) => db.prepare('INSERT INTO calls (chance) VALUES (randomblob(?))').run(bytes).changes,
   /** It could fail halfway, so SQLite keeps the former pages in a temporary file. */
   renew: (db) => db.prepare('UPDATE calls SET name = lower(name), chance = randomblob(300)').run().changes,
 };

@@ -27,7 +27,7 @@ test.for(RUNTIMES)('on %s, threads keep open more tenants than their caches hold
   const { tenants } = await connect();
   const all = Array.from({ length: 40 }, (_, at) => tenants.of(`t${at}`, PATIENT));
   // One call at a time, since a tenant leaves a thread that is slow.
-  for (const tenant of all) await tenant.fill(35_000);
+  for (const tenant of all) await tenant.grow(2 * 2 ** 20);
   for (let round = 0; round < 3; round++) for (const tenant of all) await tenant.add(`${round}`);
   for (const tenant of all) expect(await tenant.changesOfConnection()).toBeGreaterThanOrEqual(3);
 });

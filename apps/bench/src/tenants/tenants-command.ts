@@ -10,7 +10,7 @@ export const TENANTS: Measurement = {
   name: 'tenants',
   description: `Measures three members with a SQLite database for each tenant: the rate of commands beside that of one replicated database,
 the cost of idle tenants, and the pause after a leader is killed. It needs 6 GiB of disk for 100,000 tenants.`,
-  flags: { tenants: '100000', active: '10000', groups: '64', callers: '64', seconds: '8', rounds: '3', kills: '9' },
+  flags: { tenants: '100000', active: '10000', groups: '16', callers: '64', seconds: '8', rounds: '3', kills: '9' },
   measure,
 };
 

@@ -202,6 +202,8 @@ export default defineConfig({
     projects: projects(),
     maxWorkers: '100%',
     sequence: { shuffle: { files: false, tests: true }, seed, sequencer: LongFilesFirst },
+    // Many tests provoke warnings. Those of a test that passes would hide the output that matters.
+    silent: 'passed-only',
     reporters: [process.stdout.isTTY ? 'default' : 'dot', new SummaryReporter(seed)],
   },
 });

@@ -54,7 +54,7 @@ export type { SessionGenerations } from './host/session/session-generations.js';
 export type { HeldFork } from './host/split/group-splits.js';
 export { decodeNextGeneration } from './host/session/session-generations.js';
 export { throughVoters } from './control-plane/control/through-leader.js';
-export { type MemberServices, type ProposalHold, servicesOf } from './control-plane/member-services.js';
+export { type MemberServices, type ProposalPause, servicesOf } from './control-plane/member-services.js';
 export { regainLeadership } from './control-plane/regain-leadership.js';
 export { ChunkReader } from './host/async/chunk-reader.js';
 export { encodeJointEnvelope } from './host/session/joint-envelope.js';

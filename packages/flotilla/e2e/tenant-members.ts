@@ -26,10 +26,12 @@ interface Code {
   migrations: string[];
   commands: Record<'add' | 'addByRun', (db: never, name: string) => number> & {
     fill(db: never, count: number): void;
+    grow(db: never, bytes: number): number;
     spin(db: never): void;
     renew(db: never): number;
   };
   queries: {
+    changesOfConnection(db: never): number;
     names(db: never): string[];
     count(db: never): number;
     slow(db: never, ms: number): string;

@@ -20,7 +20,7 @@ export type {
   LoggedCall,
   MachinesReport,
   QueryRequest,
-  RewritingRoom,
+  RewriteBudget,
   TenantsReport,
 } from './state-machine/call-handler.js';
 export { machineStatus } from './state-machine/kv-groups.js';

@@ -12,7 +12,7 @@ import {
   SPLIT,
 } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
-import { CHECK_GROUPS, CONFIRM_MOMENT, HOLD_WRITES } from '../src/backup/moment-requests.js';
+import { CHECK_GROUPS, CONFIRM_MOMENT, PAUSE_WRITES } from '../src/backup/moment-requests.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
@@ -245,7 +245,7 @@ const GOLDEN = [
   declared(internal.GROUP_END)('end of a group from older servers', 'older-servers', '03'),
   declared(internal.GROUP_END)('end of a group without a moment', 'no-moment', '04'),
   declared(CHECK_GROUPS.question)('check for a backup', [{ group: 2, splits: 3 }], '010203'),
-  declared(HOLD_WRITES.question)('hold', { id: 7, limitMs: 300, groups: [{ group: 2, splits: 3 }] }, '07ac02010203'),
+  declared(PAUSE_WRITES.question)('hold', { id: 7, limitMs: 300, groups: [{ group: 2, splits: 3 }] }, '07ac02010203'),
   declared(CONFIRM_MOMENT.question)('moment', { id: 7, groups: [{ group: 2, revision: 9, splits: 3 }] }, '0701020903'),
   backupHead('head of a backup', head, '[cd*16]ac0205302e332e30030201028008[02*1024]'),
 ];

@@ -85,19 +85,19 @@ export interface IndexAsker {
   readonly node: number;
   /** The signature of its function's text. */
   readonly text: string;
-  /** The edition of its declared revision, if it has one. */
+  /** The version of its declared revision, if it has one. */
   readonly declared: string | undefined;
 }
 
 /** The answer to the question `index`. */
 export interface IndexAnswer {
-  /** The edition of the index that the caller should read. Undefined while there is none. */
+  /** The version of the index that the caller should read. Undefined while there is none. */
   readonly signature: string | undefined;
   /** What keeps the answering member from building it in the group that was asked. */
   readonly obstacle: string | undefined;
   /** From cluster level 8. Before, the signature is that of the text of the answering member's function. */
-  readonly hasEditions?: true;
-  /** Whether the edition may be complete in its side place, and not in the main one. */
+  readonly hasIndexVersions?: true;
+  /** Whether the version may be complete in its side place, and not in the main one. */
   readonly hasSide?: boolean;
 }
 

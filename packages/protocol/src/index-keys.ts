@@ -13,29 +13,32 @@ export const INDEX_ROOT = '_machine/~~';
 /** After the key of a head: the instance's entries, with a line `INDEX/VALUE` for each. */
 export const ENTRIES_SUFFIX = '/values';
 
-/** Where one edition of an index is stored: the name before its entries, and the signature of its marks. */
-export interface IndexPlace {
+/** Where one version of an index is stored: the name before its entries, and the signature of its marks. */
+export interface IndexLocation {
   readonly name: string;
   readonly signature: string;
 }
 
-/** @param edition Eight characters, of which the first is no `s` or `t` */
-export function mainPlaceOf(index: string, edition: string): IndexPlace {
-  return { name: index, signature: edition };
+/** @param indexVersion Eight characters, of which the first is no `s` or `t` */
+export function mainLocationOf(index: string, indexVersion: string): IndexLocation {
+  return { name: index, signature: indexVersion };
 }
 
-/** An edition lies here while another one has the main place, and until it is complete there itself. */
-export function sidePlaceOf(index: string, edition: string): IndexPlace {
-  return { name: `${index}.${edition}`, signature: (edition.startsWith('r') ? 't' : 's') + edition.slice(1) };
+/** A version lies here while another one has the main location, and until it is complete there itself. */
+export function sideLocationOf(index: string, indexVersion: string): IndexLocation {
+  return {
+    name: `${index}.${indexVersion}`,
+    signature: (indexVersion.startsWith('r') ? 't' : 's') + indexVersion.slice(1),
+  };
 }
 
-/** Whether two signatures are of one place, or of the two places of one edition. */
-export function areOfOneEdition(one: string, other: string): boolean {
+/** Whether two signatures are of one location, or of the two locations of one version. */
+export function areOfOneVersion(one: string, other: string): boolean {
   return one.slice(1) === other.slice(1);
 }
 
-/** The key of an entry or a mark, as it would be in the main place of its index. Other keys stay as they are. */
-export function inMainPlace(key: string): string {
+/** The key of an entry or a mark, as it would be in the main location of its index. Other keys stay as they are. */
+export function inMainLocation(key: string): string {
   return key.replace(/^(_machine\/~~(?:entry|built)\/[\w-]+\/[\w-]+)\.\w{8}(?=\/)/, '$1');
 }
 

@@ -216,7 +216,7 @@ export { headOfListedForm, listedFormOf, reachOf } from './listing.js';
 export { keepingSearchesWhole } from './machine-puts.js';
 export type { Listing } from './operation.js';
 export {
-  areOfOneEdition,
+  areOfOneVersion,
   buildsPrefix,
   importNotesPrefix,
   builtPrefix,
@@ -224,10 +224,10 @@ export {
   entriesPrefix,
   entriesRange,
   entryKeyOf,
-  inMainPlace,
-  type IndexPlace,
-  mainPlaceOf,
-  sidePlaceOf,
+  inMainLocation,
+  type IndexLocation,
+  mainLocationOf,
+  sideLocationOf,
   headOfEntry,
   INDEX_ROOT,
   keyInVshard,

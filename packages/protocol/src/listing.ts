@@ -7,8 +7,9 @@ const LISTED: Readonly<Record<string, string>> = { '%25': '%', '%7B': '|0', '|':
 const STORED: Readonly<Record<string, string>> = { '%': '%25', '|0': '%7B', '|1': '|', '|2': '%7D' };
 
 /**
- * The key of a head, or its start, in a form whose bytes sort as the keys of instances do. The instance without a key
- * comes first. The form has no hash tag.
+ * A head's key has the instance's key escaped and in braces, so heads do not sort as instances must be listed: `a}`
+ * comes after `ab}`. This form drops the closing brace and escapes in an order-preserving way. It also takes a prefix.
+ * The instance without a key sorts first.
  */
 export function listedFormOf(head: string): string {
   return head.replace(/%25|%7B|%7D|\||%?\}/g, (part) => LISTED[part] as string);
@@ -18,12 +19,12 @@ export function headOfListedForm(listed: string): string {
   return `${listed.replace(/%|\|[012]/g, (part) => STORED[part] as string)}${listed.endsWith('{') ? '%}' : '}'}`;
 }
 
-/** The keys by which the rights for a range are decided. */
+/** The keys that a token must be granted to read a range. For a listing, those are the keys that it lists. */
 export function reachOf(range: RangeOperation): Listing['within'] | RangeOperation {
   return range.listing?.within ?? range;
 }
 
-/** Whether a listing is of the instances or the entries of one machine, by their keys. */
+/** Whether a listing is sorted by key, and covers only one machine's instances or index entries. */
 export function isValidListing(
   keyspace: number,
   { sortTarget, end }: RangeOperation,

@@ -3,12 +3,12 @@
 // Running tenants on a member.
 export { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, NO_FILE } from './format/change-encoder.js';
 export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './format/page-sums.js';
-export { damagedTenant, noRoom, tenantName } from './format/tenant-errors.js';
+export { damagedTenant, noSpace, tenantName } from './format/tenant-errors.js';
 export { writePages } from './files/write-pages.js';
 export { noteChecksums } from './files/received-file.js';
 export { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './erasure/full-text-calls.js';
 export { endedCall } from './leader/command-watch.js';
-export { RESERVE_BYTES } from './leader/member-room.js';
+export { RESERVE_BYTES } from './leader/free-space.js';
 export { RECURSION_MS } from './leader/runner.js';
 export type {
   CallsOfRequest,

@@ -35,7 +35,7 @@ import { COPY_TENANT } from './healing/file-replacement.js';
 import { Mending } from './healing/mending.js';
 import { scrubTenants } from './healing/scrubbing.js';
 import type { Running } from './leader/jobs.js';
-import { Lanes } from './leader/lanes.js';
+import { TenantQueues } from './leader/tenant-queues.js';
 import { LeaderFitness } from './leader/leader-fitness.js';
 import { MemberCode } from './leader/member-code.js';
 import { MigrationWalks } from './leader/migration-walks.js';
@@ -101,14 +101,14 @@ export class TenantHandler implements CallHandler {
     const code: MemberCode = new MemberCode(member, () => deploys.checkAccepted());
     const deploys = new Deploys(member, code, scratch);
     const runs = new TenantRuns(member, { mending, deploys }, tenantBytesMax);
-    const leading = { runs, lanes: new Lanes(member, runs), code, deploys };
+    const leading = { runs, queues: new TenantQueues(member, runs), code, deploys };
     const copies = new CopySource(runtime);
     const parts = {
       ...leading,
       mending,
-      onCopies: new QueriesOnCopies(member, runs, leading.lanes),
+      onCopies: new QueriesOnCopies(member, runs, leading.queues),
       walks: new MigrationWalks(member, leading),
-      uploads: new Uploads(member, runs.room, scratch, tenantBytesMax),
+      uploads: new Uploads(member, runs.space, scratch, tenantBytesMax),
       copies,
       clientCopies: new ClientCopies(member, copies, mending),
     };
@@ -151,7 +151,7 @@ export class TenantHandler implements CallHandler {
     const { member, parts } = this.#started;
     const { runner, runtime, node } = member;
     const begun = runtime.now();
-    const earlier = (): Running[] => [parts.lanes, parts.onCopies].flatMap((each) => each.runningSince(begun));
+    const earlier = (): Running[] => [parts.queues, parts.onCopies].flatMap((each) => each.runningSince(begun));
     runner.release('');
     while ((earlier().length > 0 || runner.isReleasing === true) && runtime.now() < begun + CLOSING_MS.most)
       await delay(runtime, CLOSING_MS.pause, signal);
@@ -189,21 +189,21 @@ export class TenantHandler implements CallHandler {
 /** Resolves when the member stops. */
 async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
   const { node, runtime, replicas, signal } = member;
-  const fitness = new LeaderFitness(member, parts.lanes, parts.runs.room, parts.deploys);
+  const fitness = new LeaderFitness(member, parts.queues, parts.runs.space, parts.deploys);
   const round = async (): Promise<void> => {
     // A new cluster would otherwise wait for its absent seeds.
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
     for (const { group, large } of replicas.all())
-      for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
+      for (const { key } of large.all) if (leads(node, group)) parts.queues.tidy({ group, key });
     void parts.deploys.refresh();
-    parts.lanes.shorten();
+    parts.queues.shorten();
     fitness.check();
-    parts.runs.checkAhead();
+    parts.runs.checks.checkAhead();
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();
     parts.uploads.forgetIdle();
-    await parts.runs.room.keepCurrent();
+    await parts.runs.space.keepCurrent();
     parts.runs.failedMigrations.save();
   };
   while (!signal.aborted) {

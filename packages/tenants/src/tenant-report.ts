@@ -36,7 +36,7 @@ export function registerMetrics(member: TenantMember, parts: RequestParts): void
 
 export function reportOf(
   { node, runtime, replicas }: TenantMember,
-  { runs, mending, lanes, onCopies, deploys }: RequestParts,
+  { runs, mending, queues, onCopies, deploys }: RequestParts,
 ): TenantsReport {
   const led = replicas.all().flatMap(({ group, directory }) => (leads(node, group) ? [directory] : []));
   const total = (of: (directory: (typeof led)[number]) => number): number =>
@@ -47,7 +47,7 @@ export function reportOf(
   const failed = runs.failedMigrations.current();
   const { newest, state } = deploys;
   const [damaged, now] = [mending.failures, runtime.now()];
-  const slow = [lanes, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
+  const slow = [queues, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
   return {
     count: total((directory) => directory.countBelow(Infinity)),
     bytes: total(({ pages }) => pages * PAGE_BYTES),
@@ -66,7 +66,7 @@ export function reportOf(
     failed: reasons(failed),
     damagedCount: damaged.length,
     damaged: reasons(damaged.map(([key, { message }]) => ({ key, message }))),
-    isDiskLow: runs.room.isLow,
+    isDiskLow: runs.space.isLow,
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),
   };

@@ -12,8 +12,8 @@ import type { ClientCopies } from './healing/client-copies.js';
 import type { CopySource } from './healing/copy-source.js';
 import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
-import { endingOnce, type Place, type ReadJob } from './leader/jobs.js';
-import type { Lanes } from './leader/lanes.js';
+import { endingOnce, type TenantAddress, type ReadJob } from './leader/jobs.js';
+import type { TenantQueues } from './leader/tenant-queues.js';
 import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
 import type { QueriesOnCopies } from './leader/queries-on-copies.js';
@@ -23,7 +23,7 @@ import { WRITE_ORDER } from './orders/order-formats.js';
 import type { TenantMember } from './tenant-member.js';
 
 export interface RequestParts {
-  readonly lanes: Lanes;
+  readonly queues: TenantQueues;
   readonly onCopies: QueriesOnCopies;
   readonly runs: TenantRuns;
   readonly code: MemberCode;
@@ -48,20 +48,20 @@ export class TenantRequests {
   }
 
   call(request: CallRequest): void {
-    const { lanes, runs, deploys } = this.#parts;
-    const { place, batch, first } = this.#read(request);
+    const { queues, runs, deploys } = this.#parts;
+    const { address, batch, first } = this.#read(request);
     const { question, caller } = batch;
-    runs.checkLeads(place.group);
-    if (question === 'tenant') return this.#order(request, place, first);
+    runs.checkLeads(address.group);
+    if (question === 'tenant') return this.#order(request, address, first);
     if (question !== undefined && question !== 'kind') throw notForTenants();
     if (question === undefined && first.name === REMOVAL.name)
-      return lanes.write(place, { request: endingOnce(request), task: { kind: 'remove' } });
+      return queues.write(address, { request: endingOnce(request), task: { kind: 'remove' } });
     const newer = deploys.newerFor(batch.version);
-    if (newer !== undefined) deploys.leaveTo(newer, place.group);
+    if (newer !== undefined) deploys.leaveTo(newer, address.group);
     const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, newer));
-    if (refusedAt === 0) return void this.#refuseCall(request, place, first, newer).catch(request.fail);
+    if (refusedAt === 0) return void this.#refuseCall(request, address, first, newer).catch(request.fail);
     const calls = refusedAt < 0 ? batch.calls : batch.calls.slice(0, refusedAt);
-    lanes.write(place, {
+    queues.write(address, {
       request: endingOnce(request),
       task: { kind: 'calls', caller, calls },
       given: newer?.given,
@@ -70,7 +70,7 @@ export class TenantRequests {
   }
 
   query(request: QueryRequest): void {
-    const { place, batch, first } = this.#read(request);
+    const { address, batch, first } = this.#read(request);
     const answerWith = (answer: Promise<unknown>): void =>
       void answer.then(returned, refusalOf).then(request.answer, request.fail);
     switch (batch.question) {
@@ -78,40 +78,40 @@ export class TenantRequests {
         return void this.#kindOf(first.name).then((kind) => request.answer(returned(kind)), request.fail);
       case 'migrate':
         request.defer();
-        return answerWith(this.#parts.walks.progress(place.group, first.name));
+        return answerWith(this.#parts.walks.progress(address.group, first.name));
       case 'tenant':
-        return answerWith(this.#copyStep(place, first));
+        return answerWith(this.#copyStep(address, first));
       case 'found':
         if (first.name === STATE_CALL.name) throw noStateInTenants();
-        if (this.#member.replicas.require(place.group).directory.get(place.key) === undefined)
+        if (this.#member.replicas.require(address.group).directory.get(address.key) === undefined)
           return request.answer(encodeReply(STALE_REPLY));
-        return this.#runQuery(request, place, batch);
+        return this.#runQuery(request, address, batch);
       case undefined:
-        return this.#runQuery(request, place, batch);
+        return this.#runQuery(request, address, batch);
       default:
         throw batch.question === 'state' ? noStateInTenants() : notForTenants();
     }
   }
 
-  #read({ group, operation }: CallRequest | QueryRequest): { place: Place; batch: Batch; first: Call } {
+  #read({ group, operation }: CallRequest | QueryRequest): { address: TenantAddress; batch: Batch; first: Call } {
     const { node } = this.#member;
     if (!node.mayUse(FeatureLevel.tenants)) throw belowLevel(node, FeatureLevel.tenants);
     const batch = decodeBatch(operation.body);
-    return { place: { group, key: tenantOfHead(operation.key) }, batch, first: batch.calls[0] as Call };
+    return { address: { group, key: tenantOfHead(operation.key) }, batch, first: batch.calls[0] as Call };
   }
 
-  #runQuery(request: QueryRequest, place: Place, { caller, version, calls }: Batch): void {
+  #runQuery(request: QueryRequest, address: TenantAddress, { caller, version, calls }: Batch): void {
     const [{ deploys, runs }, call] = [this.#parts, calls[0] as Call];
     let newer = deploys.newerFor(version);
     const canRun = this.#canRun('queries', call, newer);
     // A client's stale query asks for any replica as it is.
     if (request.isStale && version < RELEASE_IDS_FROM && canRun) newer = undefined;
     if (newer !== undefined) {
-      runs.checkLeads(place.group);
-      deploys.leaveTo(newer, place.group);
+      runs.checkLeads(address.group);
+      deploys.leaveTo(newer, address.group);
     }
-    if (!canRun) return void this.#refuse(place.group, 'queries', call, newer).catch(request.fail);
-    const refusal = runs.stuck.refusalOf(place.key, call);
+    if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
+    const refusal = runs.stuck.refusalOf(address.key, call);
     if (refusal !== undefined) throw refusal;
     const { answer, fail } = endingOnce({ ...request, session: undefined });
     const isWanted = (): boolean => {
@@ -131,7 +131,7 @@ export class TenantRequests {
       answer: (outcome) => answer(outcome as Uint8Array),
       fail,
     };
-    this.#parts.onCopies.read(place, job, request.isStale);
+    this.#parts.onCopies.read(address, job, request.isStale);
   }
 
   #canRun(kind: 'commands' | 'queries', call: Call, newer: NewerRelease | undefined): boolean {
@@ -142,10 +142,15 @@ export class TenantRequests {
   }
 
   /** A leader with other code may have applied the command. */
-  async #refuseCall(request: CallRequest, place: Place, call: Call, newer: NewerRelease | undefined): Promise<void> {
-    await this.#parts.runs.visit(place, true);
-    const known = request.session && this.#member.replicas.knownResult(place.group, request.session);
-    if (known === undefined) await this.#refuse(place.group, 'commands', call, newer);
+  async #refuseCall(
+    request: CallRequest,
+    address: TenantAddress,
+    call: Call,
+    newer: NewerRelease | undefined,
+  ): Promise<void> {
+    await this.#parts.runs.prepare(address, true);
+    const known = request.session && this.#member.replicas.knownResult(address.group, request.session);
+    if (known === undefined) await this.#refuse(address.group, 'commands', call, newer);
     else request.answer(known);
   }
 
@@ -178,37 +183,37 @@ export class TenantRequests {
     return kind;
   }
 
-  async #copyStep({ group, key }: Place, { args }: Call): Promise<Uint8Array> {
+  async #copyStep({ group, key }: TenantAddress, { args }: Call): Promise<Uint8Array> {
     const question = { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ORDER), key };
     return encode(SERVED_STEP, await this.#parts.clientCopies.answer(group, question));
   }
 
-  #order(request: CallRequest, place: Place, { args }: Call): void {
-    const { uploads, lanes } = this.#parts;
+  #order(request: CallRequest, address: TenantAddress, { args }: Call): void {
+    const { uploads, queues } = this.#parts;
     const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
-    if (order.kind === 'vacuum') return lanes.write(place, { request: endingOnce(request), task: order });
+    if (order.kind === 'vacuum') return queues.write(address, { request: endingOnce(request), task: order });
     const { id } = order;
     const reply = (isKnown: boolean): void => request.answer(okResult(resultOf([returned(isKnown)])));
     if (order.kind === 'upload') return reply(uploads.add(id, order.offset, order.bytes));
-    const path = uploads.hold(id, order.size);
+    const path = uploads.take(id, order.size);
     if (path === undefined) {
       // An earlier attempt may have been applied.
       const answer = (): void => {
-        const known = request.session && this.#member.replicas.knownResult(place.group, request.session);
+        const known = request.session && this.#member.replicas.knownResult(address.group, request.session);
         if (known === undefined) reply(false);
         else request.answer(known);
       };
-      return void this.#parts.runs.visit(place, true).then(answer, request.fail);
+      return void this.#parts.runs.prepare(address, true).then(answer, request.fail);
     }
-    const held = endingOnce(request, () => uploads.forget(id));
+    const ending = endingOnce(request, () => uploads.forget(id));
     try {
-      lanes.write(place, {
-        request: held,
+      queues.write(address, {
+        request: ending,
         task: { kind: 'replace', path, baseline: order.baseline },
         given: this.#parts.deploys.newest,
       });
     } catch (error) {
-      held.fail(error);
+      ending.fail(error);
     }
   }
 }

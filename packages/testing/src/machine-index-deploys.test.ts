@@ -116,7 +116,7 @@ test.for(['n1', 'n2'])('a difference that first shows in a later write of %s par
   }),
 );
 
-test('a generated or changed initial value makes no other edition, and an added one is indexed once it is stored', () => {
+test('a generated or changed initial value makes no other version, and an added one is indexed once it is stored', () => {
   const ticketWith = (more: () => object, indexes: object) =>
     defineMachine({
       initial: (): Record<string, string> => ({ code: crypto.randomUUID(), ...more() }),
@@ -257,7 +257,7 @@ test('entries that are missing, as after an import into release 0.7, are written
     ONE,
   ));
 
-test('a member whose code is taken back joins the old edition again', () =>
+test('a member whose code is taken back joins the old version again', () =>
   withCluster(byCents, async ({ cluster, wait }) => {
     vi.spyOn(console, 'error').mockReturnValue();
     await place(cluster);
@@ -300,7 +300,7 @@ test('what migrate generates is indexed as it is stored, and a migrate that thro
   });
 });
 
-test('members with the same code end up in one edition, also if the instance that parted them has changed', () =>
+test('members with the same code end up in one version, also if the instance that parted them has changed', () =>
   withCluster(orderWith({ by: dear }), async ({ cluster, wait }) => {
     await place(cluster);
     await cluster.of('f').set({ tags: ['rare'] });

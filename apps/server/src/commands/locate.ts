@@ -13,7 +13,7 @@ import { json } from '../output/print.js';
 import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
 
-interface Place {
+interface KeyLocation {
   readonly key: Uint8Array;
   /** Only in keyspace 0. */
   readonly vshard: number | undefined;
@@ -34,7 +34,7 @@ export function locateCommand(): Command {
         pinned: typeof keyspace === 'number' ? groupOfKeyspace(keyspace) : await groupOfName(client, keyspace),
       }));
       const groups = groupsOf(answers);
-      const places = keys.map((key): Place => {
+      const places = keys.map((key): KeyLocation => {
         const vshard = vshardOfKey(key);
         const group = pinned ?? owners[vshard];
         const summary = groups.find((one) => one.group === group);
@@ -59,12 +59,15 @@ function keyOf(word: string, options: KvOptions): Uint8Array {
   throw invalidArgument('key', `a key must have 1 to ${KEY_BYTES_MAX} bytes, got ${key.length}`);
 }
 
-function placeJson({ key, vshard, summary }: Place, keyspace: string | number): Readonly<Record<string, unknown>> {
+function placeJson(
+  { key, vshard, summary }: KeyLocation,
+  keyspace: string | number,
+): Readonly<Record<string, unknown>> {
   const { group, leader = null, voters, liveVoters, learners } = summary;
   return { ...jsonField('key', key), keyspace, vshard: vshard ?? null, group, leader, voters, liveVoters, learners };
 }
 
-function printPlaces(places: readonly Place[], names: ReadonlyMap<number, string>): void {
+function printPlaces(places: readonly KeyLocation[], names: ReadonlyMap<number, string>): void {
   const named = (node: number): string => idAndName(node, names);
   printTable(
     ['KEY', 'VSHARD', 'GROUP', 'LEADER', 'VOTERS', 'LEARNERS'],

@@ -91,7 +91,7 @@ export function backupStream(
       pull: () => demand.resolve(),
       async cancel(reason) {
         cancelled.abort(reason);
-        // The copies must free their places on the members before the program closes its client.
+        // The copies must free their slots on the members before the program closes its client.
         if (copiesTenants) await Promise.allSettled([summary.promise]);
       },
     },

@@ -4,7 +4,7 @@ import type { WriteOptions } from '../data/requests.js';
 import { ImportHolds } from './import-holds.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
-import type { Place } from './object-splitter.js';
+import type { InputPosition } from './object-splitter.js';
 import { WrittenKeys } from './written-keys.js';
 
 const BATCH_ENTRIES_MAX = 2_048;
@@ -14,9 +14,9 @@ const BATCH_BYTES_MAX = 4 * 1_048_576;
 export interface FailedBatch {
   readonly error: unknown;
   /** The entry whose write failed. */
-  readonly at: Place;
-  readonly first: Place;
-  readonly last: Place;
+  readonly at: InputPosition;
+  readonly first: InputPosition;
+  readonly last: InputPosition;
   /** Whether a write of the batch was applied, or may have been. */
   readonly isPartlyApplied: boolean;
 }
@@ -37,7 +37,7 @@ export class BatchWriter {
   #nextBytes = 0;
   #running: Promise<void> | undefined;
   #failure: FailedBatch | undefined;
-  #lastDone: Place | undefined;
+  #lastDone: InputPosition | undefined;
   readonly #opened = new Map<string, KeyStore>();
 
   constructor(context: LinesContext, options: ImportLinesOptions) {
@@ -55,7 +55,7 @@ export class BatchWriter {
   }
 
   /** The last entry of the batches that are done. */
-  get lastDone(): Place | undefined {
+  get lastDone(): InputPosition | undefined {
     return this.#lastDone;
   }
 
@@ -121,13 +121,13 @@ export class BatchWriter {
     }
     const results = await Promise.allSettled(writes.values());
     const failed = results.findIndex(({ status }) => status === 'rejected');
-    const [first, last] = [batch[0] as Place, batch.at(-1) as Place];
+    const [first, last] = [batch[0] as InputPosition, batch.at(-1) as InputPosition];
     if (failed !== -1) {
       const error: unknown = (results[failed] as PromiseRejectedResult).reason;
       const isPartlyApplied = results.some((result) =>
         result.status === 'fulfilled' ? result.value : toFlotillaError(result.reason).outcome === 'unknown',
       );
-      this.#failure = { error, at: entries[failed] as Place, first, last, isPartlyApplied };
+      this.#failure = { error, at: entries[failed] as InputPosition, first, last, isPartlyApplied };
       throw error;
     }
     if (this.holds.gap) counts.withoutHolds = this.holds.gap;

@@ -1,5 +1,5 @@
 import type { Entry } from './line-format.js';
-import { badLine, type FoundObject, type Place } from './object-splitter.js';
+import { badLine, type FoundObject, type InputPosition } from './object-splitter.js';
 
 /** A dump may begin with this many empty values. */
 const WITHHELD_MAX = 10_000;
@@ -13,7 +13,7 @@ export class EtcdDumpCheck {
   #hasValues = false;
   #pairs = 0;
   /** The last answer, if it said that there are more keys. */
-  #cut: { readonly place: Place; readonly pairs: number; readonly count: number } | undefined;
+  #cut: { readonly place: InputPosition; readonly pairs: number; readonly count: number } | undefined;
 
   /**
    * The entries that may be written now.

@@ -4,10 +4,10 @@ import { shown } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@flotilla/protocol';
 import { KEY_TTL_MS_MAX } from '@flotilla/protocol/internal';
 import type { KeyValuePair } from '../data/key-value-pair.js';
-import { badLine, type FoundObject, type Place } from './object-splitter.js';
+import { badLine, type FoundObject, type InputPosition } from './object-splitter.js';
 
 /** What a line says about a key. */
-export interface Entry extends Place {
+export interface Entry extends InputPosition {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   /** In ms since 1970. */
@@ -126,7 +126,7 @@ function sourceOf(object: string, name: string): string {
   return source;
 }
 
-function base64Field(place: Place, name: string, text: unknown): Uint8Array {
+function base64Field(place: InputPosition, name: string, text: unknown): Uint8Array {
   try {
     if (typeof text === 'string') return fromBase64(text);
   } catch {
@@ -135,11 +135,11 @@ function base64Field(place: Place, name: string, text: unknown): Uint8Array {
   throw badLine(place, `"${name}" must be base64, got ${shown(text)}`);
 }
 
-function checkSize(place: Place, name: string, { length }: Uint8Array, most: number): void {
+function checkSize(place: InputPosition, name: string, { length }: Uint8Array, most: number): void {
   if (length > most) throw badLine(place, `the ${name} has ${length} bytes, and the limit is ${most}`);
 }
 
-function expiryOf(place: Place, fields: Fields, now: number): number | undefined {
+function expiryOf(place: InputPosition, fields: Fields, now: number): number | undefined {
   const [expiresAt, ttlMs] = [fields['expiresAt'] ?? undefined, fields['ttlMs'] ?? undefined];
   if (expiresAt === undefined && ttlMs === undefined) return undefined;
   if (expiresAt !== undefined && ttlMs !== undefined) throw badLine(place, 'give "expiresAt" or "ttlMs", not both');
@@ -152,7 +152,7 @@ function expiryOf(place: Place, fields: Fields, now: number): number | undefined
   return time;
 }
 
-function timeOf(place: Place, text: unknown): number {
+function timeOf(place: InputPosition, text: unknown): number {
   const [, day, clock, hours = '+00', minutes = '00'] = (typeof text === 'string' ? TIME.exec(text) : null) ?? [];
   const time = day === undefined ? Number.NaN : Date.parse(`${day}T${clock}${hours}:${minutes}`);
   // `Date` takes 30 February for a day in March.

@@ -5,24 +5,24 @@ import { invalidArgument, shown } from '@flotilla/errors/internal';
 export const OBJECT_CHARACTERS_MAX: number = 8 * 1_048_576;
 
 /** Where an object begins. */
-export interface Place {
+export interface InputPosition {
   readonly line: number;
   /** Its number in a list, which may be all on one line; 0 outside of lists. */
   readonly entry: number;
 }
 
 /** The text of one object, not yet parsed. */
-export interface FoundObject extends Place {
+export interface FoundObject extends InputPosition {
   readonly text: string;
   /** Whether it is in the list `kvs` of etcd's output. */
   readonly isInKvs: boolean;
 }
 
-export function placeText({ line, entry }: Place): string {
+export function placeText({ line, entry }: InputPosition): string {
   return entry === 0 ? `line ${line}` : `line ${line}, entry ${entry}`;
 }
 
-export function badLine(place: Place, reason: string): FlotillaError<'InvalidArgument'> {
+export function badLine(place: InputPosition, reason: string): FlotillaError<'InvalidArgument'> {
   return invalidArgument('source', `${placeText(place)}: ${reason}`);
 }
 
@@ -41,14 +41,14 @@ export class ObjectSplitter {
   /** The object whose `kvs` are being read. It is yielded after them, with an empty list. */
   #outer: FoundObject | undefined;
   /** The open object: its start, its text from earlier chunks, and its open brackets. */
-  #start: Place = { line: 1, entry: 0 };
+  #start: InputPosition = { line: 1, entry: 0 };
   #text = '';
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
 
   /** Where the text so far ends. */
-  get place(): Place {
+  get place(): InputPosition {
     return { line: this.#line, entry: 0 };
   }
 

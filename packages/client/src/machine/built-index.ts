@@ -4,10 +4,10 @@ import {
   builtPrefix,
   type GroupPosition,
   headKeyOf,
-  type IndexPlace,
+  type IndexLocation,
   keyInVshard,
-  mainPlaceOf,
-  sidePlaceOf,
+  mainLocationOf,
+  sideLocationOf,
   tagOfVshard,
 } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
@@ -29,8 +29,8 @@ export interface OwnIndex {
   readonly texts: readonly string[];
 }
 
-/** A place of an index, with a revision of each group at which it is complete. */
-export interface BuiltPlace extends IndexPlace {
+/** A location of an index, with a revision of each group at which it is complete. */
+export interface BuiltLocation extends IndexLocation {
   readonly revisions: readonly GroupPosition[];
   /** Whether the servers read a `Listing`. */
   readonly hasListings: boolean;
@@ -39,11 +39,11 @@ export interface BuiltPlace extends IndexPlace {
 export interface IndexParts {
   readonly parts: CallerParts;
   readonly caller: { ownIndex?(name: string): OwnIndex | undefined };
-  /** The last place of each index. It lets the two first reads of a search run at once. */
-  readonly places: Map<string, IndexPlace>;
+  /** The last location of each index. It lets the two first reads of a search run at once. */
+  readonly locations: Map<string, IndexLocation>;
 }
 
-/** Finds the place in which the caller's edition of an index is complete (docs/internals/indexes.md). */
+/** Finds the location in which the caller's version of an index is complete (docs/internals/indexes.md). */
 export class BuiltIndex {
   readonly #parts: IndexParts;
   readonly #machine: string;
@@ -66,21 +66,21 @@ export class BuiltIndex {
     this.#own = parts.caller.ownIndex?.(index);
   }
 
-  /** Rejects with NotReady after the timeout. @param preferred The signature of a place that a cursor is of */
-  async whenBuilt(preferred?: string): Promise<BuiltPlace> {
-    const { parts, places: known } = this.#parts;
+  /** Rejects with NotReady after the timeout. @param preferred The signature of a location that a cursor is of */
+  async whenBuilt(preferred?: string): Promise<BuiltLocation> {
+    const { parts, locations: known } = this.#parts;
     const { runtime, settings } = parts;
     const { signal, timeoutMs = settings.requestTimeoutMs } = this.#options;
     const begun = runtime.now();
     for (const deadline = this.#awaitsBuild ? Infinity : begun + timeoutMs; ;) {
       const expected = known.get(this.#index);
       const [answer, counted] = await Promise.all([this.#ask(0, 'stale'), expected && this.#marksIn(expected, true)]);
-      const places = this.#placesOf(answer);
-      for (const place of places[1]?.signature === preferred ? places.toReversed() : places) {
-        const marks = place.signature === expected?.signature ? counted : await this.#marksIn(place, true);
+      const locations = this.#locationsOf(answer);
+      for (const location of locations[1]?.signature === preferred ? locations.toReversed() : locations) {
+        const marks = location.signature === expected?.signature ? counted : await this.#marksIn(location, true);
         if (marks?.count !== VSHARD_COUNT) continue;
-        known.set(this.#index, place);
-        return { ...place, revisions: marks.revisions, hasListings: answer.hasEditions === true };
+        known.set(this.#index, location);
+        return { ...location, revisions: marks.revisions, hasListings: answer.hasIndexVersions === true };
       }
       if (runtime.now() >= deadline) throw await this.#notBuilt(answer);
       const pauseMs = Math.min(POLL.mostMs, POLL.share * (runtime.now() - begun), deadline - runtime.now());
@@ -90,38 +90,39 @@ export class BuiltIndex {
     }
   }
 
-  /** Begins the keys of the marks of a place. */
-  marksOf({ name, signature }: IndexPlace): string {
+  /** Begins the keys of the marks of a location. */
+  marksOf({ name, signature }: IndexLocation): string {
     return builtPrefix(this.#machine, name, signature);
   }
 
-  /** Begins the marks of all side places. Undefined for a caller without the code, which needs no word of them. */
+  /** Begins the marks of all side locations. Undefined for a caller without the code, which needs no word of them. */
   get sideMarks(): string | undefined {
     return this.#own && `${builtPrefix(this.#machine, this.#index).slice(0, -1)}.`;
   }
 
-  #placesOf({ signature, hasEditions, hasSide = false }: IndexAnswer): IndexPlace[] {
+  #locationsOf({ signature, hasIndexVersions, hasSide = false }: IndexAnswer): IndexLocation[] {
     // Below cluster level 8, the signature is that of the answering member's code.
-    if (signature === undefined || (hasEditions !== true && this.#own?.texts.includes(signature) === false)) return [];
-    return [mainPlaceOf(this.#index, signature), ...(hasSide ? [sidePlaceOf(this.#index, signature)] : [])];
+    if (signature === undefined || (hasIndexVersions !== true && this.#own?.texts.includes(signature) === false))
+      return [];
+    return [mainLocationOf(this.#index, signature), ...(hasSide ? [sideLocationOf(this.#index, signature)] : [])];
   }
 
-  #marksIn(place: IndexPlace, countOnly: boolean): Promise<RangeResult> {
+  #marksIn(location: IndexLocation, countOnly: boolean): Promise<RangeResult> {
     const wanted = countOnly ? { countOnly } : { keysOnly: true, limit: VSHARD_COUNT };
     return this.#parts.parts.client.range(
-      { prefix: this.marksOf(place) },
+      { prefix: this.marksOf(location) },
       { ...readOptionsOf(this.#options), ...wanted },
     );
   }
 
   /** Says how far the build is, and asks the leader of a vShard without the index what it waits for. */
   async #notBuilt(answer: IndexAnswer): Promise<Error> {
-    const place = this.#placesOf(answer).at(-1);
-    const marks = new Set(place && (await this.#marksIn(place, false)).kvs.map((pair) => pair.keyText()));
+    const location = this.#locationsOf(answer).at(-1);
+    const marks = new Set(location && (await this.#marksIn(location, false)).kvs.map((pair) => pair.keyText()));
     let obstacle = answer.signature === undefined ? answer.obstacle : 'not all members run the code that has it';
-    if (place !== undefined) {
+    if (location !== undefined) {
       let lacking = 0;
-      while (lacking < VSHARD_COUNT - 1 && marks.has(keyInVshard(this.marksOf(place), lacking))) lacking++;
+      while (lacking < VSHARD_COUNT - 1 && marks.has(keyInVshard(this.marksOf(location), lacking))) lacking++;
       ({ obstacle } = await this.#ask(lacking, this.#options.consistency));
     }
     const share = `${Math.floor((100 * marks.size) / VSHARD_COUNT)} % of it are done`;

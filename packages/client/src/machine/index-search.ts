@@ -2,17 +2,17 @@ import { compare, utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import {
-  areOfOneEdition,
+  areOfOneVersion,
   entriesPrefix,
   fromOneByteString,
   headOfEntry,
-  inMainPlace,
+  inMainLocation,
   keyAfter,
   type Listing,
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { countListed, listedKeys, type ListingRead } from '../data/listing-reads.js';
-import { BuiltIndex, type BuiltPlace, type IndexParts } from './built-index.js';
+import { BuiltIndex, type BuiltLocation, type IndexParts } from './built-index.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
@@ -24,7 +24,7 @@ import type { ListingCursor, Moment, Order } from './listing-cursor.js';
 export interface SearchOrder {
   readonly machine: string;
   readonly index: string;
-  /** The entries, in the main place of the index. Positions are keys of that place too. */
+  /** The entries, in the main location of the index. Positions are keys of that location too. */
   readonly range: Listing['within'];
   readonly options: InstanceOptions;
   /** It waits for a build of the index however long that takes. */
@@ -39,7 +39,7 @@ export class IndexSearch implements KeySource {
   readonly index: BuiltIndex;
   readonly #parts: CallerParts;
   readonly #order: SearchOrder;
-  #place: BuiltPlace | undefined;
+  #location: BuiltLocation | undefined;
   #moment: Moment | undefined;
 
   constructor(parts: IndexParts, order: SearchOrder) {
@@ -49,19 +49,23 @@ export class IndexSearch implements KeySource {
   }
 
   /** That of the last read. */
-  get place(): BuiltPlace {
-    return this.#place as BuiltPlace;
+  get location(): BuiltLocation {
+    return this.#location as BuiltLocation;
   }
 
-  /** The entries of the search in that place. */
+  /** The entries of the search in that location. */
   get within(): Listing['within'] {
     const { key, end } = this.#order.range;
-    return { key: this.#inPlace(key), end: this.#inPlace(end) };
+    return { key: this.#inLocation(key), end: this.#inLocation(end) };
   }
 
   /** Those after one position, and up to another. An undefined one stands for that end of the search. */
   between(after: Uint8Array | undefined, through: Uint8Array | undefined, order: Order): Listing['within'] {
-    const [{ key, end }, from, to] = [this.within, after && this.#inPlace(after), through && this.#inPlace(through)];
+    const [{ key, end }, from, to] = [
+      this.within,
+      after && this.#inLocation(after),
+      through && this.#inLocation(through),
+    ];
     return order === 'ascend'
       ? { key: from ? keyAfter(from) : key, end: to ? keyAfter(to) : end }
       : { key: to ?? key, end: from ?? end };
@@ -71,19 +75,21 @@ export class IndexSearch implements KeySource {
     const options = { ...readOptionsOf(this.#order.options), ...scan };
     let [after, earlier] = [cursor?.position, cursor?.moment];
     for (let isKept = true, mayRepeat = true; ; isKept = false) {
-      const place = (this.#place = await this.index.whenBuilt(earlier?.signature));
+      const location = (this.#location = await this.index.whenBuilt(earlier?.signature));
       const { within } = this;
       if (compare(within.key, within.end) >= 0) return;
-      if (!place.hasListings) earlier = undefined;
-      const goesOn = isKept && earlier?.signature === place.signature && earlier.cluster === this.#cluster;
-      for await (const late of !goesOn && earlier && after ? this.#late(this.#inPlace(after), earlier, options) : []) {
+      if (!location.hasListings) earlier = undefined;
+      const goesOn = isKept && earlier?.signature === location.signature && earlier.cluster === this.#cluster;
+      for await (const late of !goesOn && earlier && after
+        ? this.#late(this.#inLocation(after), earlier, options)
+        : []) {
         yield late;
         if (skipsLate) break;
       }
-      const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : { ...place, cluster: this.#cluster });
+      const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : { ...location, cluster: this.#cluster });
       const listing = goesOn ? ({ of: 'entries', within } as const) : undefined;
       try {
-        const read = { range: within, after: after && this.#inPlace(after), listing, revisions, options };
+        const read = { range: within, after: after && this.#inLocation(after), listing, revisions, options };
         for await (const entry of listedKeys(this.#parts.reads, read)) {
           mayRepeat = true;
           after = positionOfEntry(entry);
@@ -109,31 +115,31 @@ export class IndexSearch implements KeySource {
     { cluster, signature, revisions }: Moment,
     options: ListingRead['options'],
   ): AsyncGenerator<Found> {
-    const { within, place } = this;
+    const { within, location } = this;
     const range = options.sortOrder === 'descend' ? { ...within, key: last } : { ...within, end: keyAfter(last) };
     const read =
-      areOfOneEdition(signature, place.signature) && cluster === this.#cluster
+      areOfOneVersion(signature, location.signature) && cluster === this.#cluster
         ? ({ range, listing: { of: 'moved', within }, revisions, options } as const)
-        : { range, revisions: place.revisions, options };
+        : { range, revisions: location.revisions, options };
     for await (const entry of listedKeys(this.#parts.reads, read)) yield* instanceAt(undefined, this.#headOf(entry));
   }
 
   cursorAfter(position: Uint8Array): ListingCursor {
-    return { position, isListed: this.place.hasListings, moment: this.#moment };
+    return { position, isListed: this.location.hasListings, moment: this.#moment };
   }
 
   proofOf({ position }: Found): Proof {
-    return this.place.hasListings ? { within: this.within } : { seen: utf8Decode(position as Uint8Array) };
+    return this.location.hasListings ? { within: this.within } : { seen: utf8Decode(position as Uint8Array) };
   }
 
   async renew(): Promise<boolean> {
-    this.#place = await this.index.whenBuilt(this.place.signature);
+    this.#location = await this.index.whenBuilt(this.location.signature);
     return true;
   }
 
   async count(): Promise<number> {
     for (let mayRepeat = true; ; mayRepeat = false) {
-      const { revisions } = (this.#place = await this.index.whenBuilt());
+      const { revisions } = (this.#location = await this.index.whenBuilt());
       const read = { range: this.within, revisions, options: readOptionsOf(this.#order.options) };
       try {
         return await countListed(this.#parts.reads, read);
@@ -147,10 +153,10 @@ export class IndexSearch implements KeySource {
     return this.#parts.reads.view.clusterId?.slice(0, 8) ?? '';
   }
 
-  #inPlace(key: Uint8Array): Uint8Array {
+  #inLocation(key: Uint8Array): Uint8Array {
     const { machine, index } = this.#order;
     const prefix = entriesPrefix(machine);
-    return fromOneByteString(prefix + this.place.name + toOneByteString(key, prefix.length + index.length));
+    return fromOneByteString(prefix + this.location.name + toOneByteString(key, prefix.length + index.length));
   }
 
   #headOf(entry: Uint8Array): Uint8Array {
@@ -159,5 +165,5 @@ export class IndexSearch implements KeySource {
 }
 
 export function positionOfEntry(entry: Uint8Array): Uint8Array {
-  return fromOneByteString(inMainPlace(toOneByteString(entry)));
+  return fromOneByteString(inMainLocation(toOneByteString(entry)));
 }

@@ -255,7 +255,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);
     const followers = new Followers(client, parts.runtime, (headKey) => patientReader(parts, caller.readerOf(headKey)));
-    return (known = { parts, caller, followers, places: new Map() });
+    return (known = { parts, caller, followers, locations: new Map() });
   };
   return (options, use) => {
     const client = clientFor(options);

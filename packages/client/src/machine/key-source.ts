@@ -1,9 +1,14 @@
+// `list` and `find` share one loop over pages. A source gives that loop the keys: from the heads of a machine's
+// instances, or from the entries of an index.
 import type { Listing } from '@flotilla/protocol/internal';
 import type { ListingCursor, Order } from './listing-cursor.js';
 
 /** An instance that a listing has found. */
 export interface Found {
-  /** The key after which the listing goes on. Undefined for one that has moved behind that key, and comes late. */
+  /**
+   * The key after which the next page begins. Undefined for a late instance: one whose index value has changed to a
+   * position that the listing has already passed.
+   */
   readonly position: Uint8Array | undefined;
   readonly headKey: string;
   readonly key: string | undefined;
@@ -14,11 +19,11 @@ export interface KeyScan {
   readonly cursor: ListingCursor | undefined;
   readonly sortOrder: Order;
   readonly bufferedPairsMax: number;
-  /** The reader only wants to know whether any instance comes late. */
+  /** Leaves out late instances, for a reader that only needs to know whether there are any. */
   readonly skipsLate?: boolean;
 }
 
-/** By which a leader tells whether a listing still finds an instance. See `Batch`. */
+/** Sent with the query of a listed instance, so that its leader can check that it still matches. See `Batch`. */
 export interface Proof {
   readonly within?: Listing['within'];
   readonly seen?: string;
@@ -30,7 +35,7 @@ export interface KeySource {
   /** Continues the last call of `found`. */
   cursorAfter(position: Uint8Array): ListingCursor;
   proofOf(found: Found): Proof;
-  /** Waits until the source is whole. Resolves to false if it never ceases to be. */
+  /** Waits until the index is complete again. Resolves to false at once for a source that needs no index. */
   renew(): Promise<boolean>;
   /** Undefined if the servers cannot count. */
   count(): Promise<number | undefined>;

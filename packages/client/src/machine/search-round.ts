@@ -33,7 +33,7 @@ interface Read {
   readonly cursor: string | undefined;
 }
 
-/** Follows a page for as long as one place of its index stays complete. */
+/** Follows a page for as long as one location of its index stays complete. */
 export class SearchRound {
   readonly #connected: RoundParts;
   readonly #order: FollowedOrder;
@@ -63,10 +63,10 @@ export class SearchRound {
   async *pages(): AsyncGenerator<Page<unknown>, void, undefined> {
     const { runtime } = this.#connected.parts;
     let read = await this.#read();
-    const { signature } = this.#search.place;
+    const { signature } = this.#search.location;
     this.#watchMarks();
     const details = this.#details();
-    for (let [restMs, wasShown] = [PAUSE_MS, true]; this.#search.place.signature === signature;) {
+    for (let [restMs, wasShown] = [PAUSE_MS, true]; this.#search.location.signature === signature;) {
       wasShown = yield* this.#show(read, details, !wasShown);
       if (this.#end !== undefined) break;
       await pause(runtime, restMs, this.#signal);
@@ -169,14 +169,18 @@ export class SearchRound {
   }
 
   #watchMarks(): void {
-    const { place, index } = this.#search;
+    const { location, index } = this.#search;
     const signal = this.#signal;
     const onConnection = (isConnected: boolean): void => void (this.#end === undefined && this.#report(isConnected));
-    void this.#watch(prefixRange(utf8Encode(index.marksOf(place))), { filters: ['put'], onConnection, signal }, () => {
-      this.#report(false);
-      this.#finish({});
-    });
-    // A member may find that its code needs an edition of its own, while the one that it has shared stays complete.
+    void this.#watch(
+      prefixRange(utf8Encode(index.marksOf(location))),
+      { filters: ['put'], onConnection, signal },
+      () => {
+        this.#report(false);
+        this.#finish({});
+      },
+    );
+    // A member may find that its code needs a version of its own, while the one that it has shared stays complete.
     const { sideMarks } = index;
     if (sideMarks !== undefined)
       void this.#watch(prefixRange(utf8Encode(sideMarks)), { filters: ['delete'], signal }, () => this.#readAgain());
@@ -184,7 +188,7 @@ export class SearchRound {
 
   /** Watches from the revisions of the last read. */
   async #watch({ key, end = key }: KeyRange, options: WatchOptions, take: (batch: WatchBatch) => void): Promise<void> {
-    const positions = this.#search.place.revisions;
+    const positions = this.#search.location.revisions;
     const cursor = encodeCursor({ scope: cursorScope(0, key, end), positions, after: undefined });
     try {
       for await (const batch of this.#connected.parts.client.watch({ key, end }, { ...options, cursor }))
@@ -200,10 +204,10 @@ export class SearchRound {
 
   #details(): FollowedDetails | undefined {
     const { details } = this.#order;
-    const { place, within } = this.#search;
+    const { location, within } = this.#search;
     return (
       details &&
-      new FollowedDetails(this.#connected, details, place.hasListings ? within : undefined, {
+      new FollowedDetails(this.#connected, details, location.hasListings ? within : undefined, {
         signal: this.#signal,
         changed: () => this.#woken.resolve(),
         lost: () => this.#readAgain(),

@@ -14,8 +14,8 @@ export interface MemberServices {
   readonly keyspaceTraffic: KeyspaceTraffic;
   /** Answers a kind of request from other members. Unlike `Peers.handle`, it works before the node is a member. */
   serveRequests<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void;
-  /** See `GroupRequests.holdProposals`. @throws {FlotillaError} GroupNotFound, NotLeader */
-  holdProposals(group: number): ProposalHold;
+  /** See `GroupRequests.pauseProposals`. @throws {FlotillaError} GroupNotFound, NotLeader */
+  pauseProposals(group: number): ProposalPause;
   /** Resolves when a replica has applied all that was committed before the call. It never trusts a read lease. */
   readWithQuorum(group: number, signal: AbortSignal): Promise<void>;
   /**
@@ -26,8 +26,8 @@ export interface MemberServices {
 }
 
 /** A leader that keeps new proposals out of its log. */
-export interface ProposalHold {
-  /** Resolves when the entries from before the hold are applied. */
+export interface ProposalPause {
+  /** Resolves when the entries from before the pause are applied. */
   drained(signal: AbortSignal): Promise<unknown>;
   release(): void;
 }
@@ -59,12 +59,12 @@ class NodeServices implements MemberServices {
     this.#node.requests.handle(kind, handler);
   }
 
-  holdProposals(group: number): ProposalHold {
+  pauseProposals(group: number): ProposalPause {
     const replica = this.#node.requireMember().data.groups.set.get(group);
     if (replica === undefined) throw groupNotFound(group);
-    // Proposals that waited for the previous hold must not wait for this one too.
+    // Proposals that waited for the previous pause must not wait for this one too.
     replica.flushRequests();
-    const lastIndex = replica.requests.holdProposals();
+    const lastIndex = replica.requests.pauseProposals();
     return {
       drained: (signal) => replica.watermark.wait(lastIndex, signal),
       release: () => replica.requests.releaseProposals(),

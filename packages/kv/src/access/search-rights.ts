@@ -6,7 +6,7 @@ import {
   entriesRange,
   fromOneByteString,
   INDEX_ROOT,
-  inMainPlace,
+  inMainLocation,
   prefixRange,
   SHARDED_KEYSPACE,
   type TokenRights,
@@ -40,14 +40,14 @@ export function grantsEntries(grant: SearchGrant, range: KeyRange): boolean {
   return contains(entriesRange(machine, index, equals === undefined ? {} : { equals }), mainRangeOf(range));
 }
 
-/** A grant covers all editions of its index. A range that reaches from one into another stays as it is. */
+/** A grant covers all versions of its index. A range that reaches from one into another stays as it is. */
 function mainRangeOf(range: KeyRange): KeyRange {
   const [key, end] = [toOneByteString(range.key), range.end && toOneByteString(range.end)];
   const place = key.split('/', 4).join('/');
   if (end !== undefined && !end.startsWith(`${place}/`)) return range;
   return {
-    key: fromOneByteString(inMainPlace(key)),
-    end: end === undefined ? end : fromOneByteString(inMainPlace(end)),
+    key: fromOneByteString(inMainLocation(key)),
+    end: end === undefined ? end : fromOneByteString(inMainLocation(end)),
   };
 }
 

@@ -9,24 +9,24 @@ import type { MomentContext, MomentParticipant } from './moment-participant.js';
 import {
   CHECK_GROUPS,
   CONFIRM_MOMENT,
-  HOLD_WRITES,
+  PAUSE_WRITES,
   KEEP_MOMENT,
   type MomentPart,
   type RoutedGroup,
 } from './moment-requests.js';
 import { tooOld } from './too-old.js';
 
-/** A hold may last this long, in ms, plus a multiple of the time that the check took, which shows the distances. */
-const HOLD_MS = 250;
-const HOLD_CHECKS = 3;
-/** The limit doubles with each attempt in a row whose hold was too short, up to this many times. */
+/** A pause may last this long, in ms, plus a multiple of the time that the check took, which shows the distances. */
+const PAUSE_MS = 250;
+const PAUSE_CHECKS = 3;
+/** The limit doubles with each attempt in a row whose pause was too short, up to this many times. */
 const DOUBLINGS_MAX = 4;
 
-type Leader = Pick<MomentParticipant, 'check' | 'hold' | 'confirm'>;
+type Leader = Pick<MomentParticipant, 'check' | 'pause' | 'confirm'>;
 
 /**
  * Finds a state that all groups had at the same time. It collects their revisions, and when it has the last one, it
- * confirms that none has changed. Leaders hold back writes in between, so that this succeeds under any load. It runs on
+ * confirms that none has changed. Leaders pause writes in between, so that this succeeds under any load. It runs on
  * a server, so that no writer waits for the caller's link. docs/internals/backups.md has the argument.
  */
 export class MomentCoordinator {
@@ -46,23 +46,23 @@ export class MomentCoordinator {
     const shares = this.#sharesOfLeaders(routing);
     const startedAt = runtime.now();
     await Promise.all(shares.map(({ leader, groups }) => leader.check(groups, signal)));
-    const limitMs = Math.ceil(HOLD_MS + HOLD_CHECKS * (runtime.now() - startedAt)) * 2 ** this.#doublings;
+    const limitMs = Math.ceil(PAUSE_MS + PAUSE_CHECKS * (runtime.now() - startedAt)) * 2 ** this.#doublings;
     const id = Math.floor(runtime.random() * Number.MAX_SAFE_INTEGER);
     try {
-      const held = await Promise.all(
+      const paused = await Promise.all(
         shares.map(async ({ leader, groups }) => ({
           leader,
-          groups: await leader.hold({ id, limitMs, groups }, signal),
+          groups: await leader.pause({ id, limitMs, groups }, signal),
         })),
       );
       // This is the moment: each revision was committed before it, and each confirmation begins after it.
-      const confirmed = await Promise.all(held.map(({ leader, groups }) => leader.confirm({ id, groups }, signal)));
+      const confirmed = await Promise.all(paused.map(({ leader, groups }) => leader.confirm({ id, groups }, signal)));
       if (confirmed.includes(false)) {
         this.#doublings = Math.min(this.#doublings + 1, DOUBLINGS_MAX);
         throw notReady('a group took a write before all groups had pinned a revision');
       }
       this.#doublings = 0;
-      const groups = held.flatMap((share) => share.groups).sort((a, b) => a.group - b.group);
+      const groups = paused.flatMap((share) => share.groups).sort((a, b) => a.group - b.group);
       this.keep({ id, groups });
       const { vshards, keyspaces } = routing;
       return { id, groups, vshards, ...(keyspaces && { keyspaces }) };
@@ -112,7 +112,7 @@ export class MomentCoordinator {
 function remoteLeader(peers: Peers, node: number): Leader {
   return {
     check: (groups, signal) => peers.call(node, CHECK_GROUPS, groups, { signal }),
-    hold: (request, signal) => peers.call(node, HOLD_WRITES, request, { signal }),
+    pause: (request, signal) => peers.call(node, PAUSE_WRITES, request, { signal }),
     confirm: (part, signal) => peers.call(node, CONFIRM_MOMENT, part, { signal }),
   };
 }

@@ -1,4 +1,4 @@
-import { type MemberServices, type ProposalHold, servicesOf } from '@flotilla/cluster/internal';
+import { type MemberServices, type ProposalPause, servicesOf } from '@flotilla/cluster/internal';
 import { notReady, overloaded } from '@flotilla/errors/internal';
 import type { GroupAtMoment } from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
@@ -8,22 +8,22 @@ import type { MomentPins } from './moment-pins.js';
 import {
   CHECK_GROUPS,
   CONFIRM_MOMENT,
-  HOLD_WRITES,
-  type HoldRequest,
+  PAUSE_WRITES,
+  type PauseRequest,
   KEEP_MOMENT,
   type MomentPart,
   type RoutedGroup,
 } from './moment-requests.js';
 import { tooOld } from './too-old.js';
 
-/** No hold lasts longer, whatever its coordinator asks for, in ms. */
-const HOLD_MS_MAX = 4_000;
+/** No pause lasts longer, whatever its coordinator asks for, in ms. */
+const PAUSE_MS_MAX = 4_000;
 
 export type MomentContext = Pick<EndpointContext, 'node' | 'groups' | 'runtime'>;
 
-interface Hold {
+interface Pause {
   readonly id: number;
-  readonly groups: ProposalHold[];
+  readonly groups: ProposalPause[];
   readonly expiry: Timer;
 }
 
@@ -31,8 +31,8 @@ interface Hold {
 export class MomentParticipant {
   readonly #context: MomentContext;
   readonly #pins: MomentPins;
-  /** There is one hold at a time. Holds that overlap could keep writers waiting for ever. */
-  #hold: Hold | undefined;
+  /** There is one pause at a time. Pauses that overlap could keep writers waiting for ever. */
+  #pause: Pause | undefined;
 
   constructor(context: MomentContext, pins: MomentPins) {
     this.#context = context;
@@ -41,7 +41,7 @@ export class MomentParticipant {
     // No other member can ask a custom `EndpointNode`.
     if (services === undefined) return;
     services.serveRequests(CHECK_GROUPS, (groups, _from, signal) => this.check(groups, signal));
-    services.serveRequests(HOLD_WRITES, (request, _from, signal) => this.hold(request, signal));
+    services.serveRequests(PAUSE_WRITES, (request, _from, signal) => this.pause(request, signal));
     services.serveRequests(CONFIRM_MOMENT, (part, _from, signal) => this.confirm(part, signal));
     services.serveRequests(KEEP_MOMENT, async (part): Promise<undefined> => {
       this.keep(part);
@@ -61,15 +61,15 @@ export class MomentParticipant {
     return services;
   }
 
-  /** Holds back new writes to groups that this node leads. Resolves to their states once earlier writes are applied. */
-  async hold({ id, limitMs, groups }: HoldRequest, signal: AbortSignal): Promise<readonly GroupAtMoment[]> {
+  /** Pauses new writes to groups that this node leads. Resolves to their states once earlier writes are applied. */
+  async pause({ id, limitMs, groups }: PauseRequest, signal: AbortSignal): Promise<readonly GroupAtMoment[]> {
     const { runtime } = this.#context;
-    if (this.#hold !== undefined) throw overloaded('backups that begin at the same time', 1);
-    const expiry = runtime.setTimer(Math.min(limitMs, HOLD_MS_MAX), () => this.#release(id));
-    const hold: Hold = (this.#hold = { id, groups: [], expiry });
+    if (this.#pause !== undefined) throw overloaded('backups that begin at the same time', 1);
+    const expiry = runtime.setTimer(Math.min(limitMs, PAUSE_MS_MAX), () => this.#release(id));
+    const pause: Pause = (this.#pause = { id, groups: [], expiry });
     try {
-      for (const { group } of groups) hold.groups.push(this.#services.holdProposals(group));
-      await Promise.all(hold.groups.map((held) => held.drained(signal)));
+      for (const { group } of groups) pause.groups.push(this.#services.pauseProposals(group));
+      await Promise.all(pause.groups.map((paused) => paused.drained(signal)));
       return groups.map((group) => this.#stateOf(group));
     } catch (error) {
       this.#release(id);
@@ -78,8 +78,8 @@ export class MomentParticipant {
   }
 
   /**
-   * Ends the hold. Resolves to whether the groups have committed no write beyond these revisions, and pins them if so.
-   * The answer does not rely on the hold, which may have expired or been bypassed by a new leader.
+   * Ends the pause. Resolves to whether the groups have committed no write beyond these revisions, and pins them if so.
+   * The answer does not rely on the pause, which may have expired or been bypassed by a new leader.
    */
   async confirm(part: MomentPart, signal: AbortSignal): Promise<boolean> {
     try {
@@ -92,7 +92,7 @@ export class MomentParticipant {
     }
   }
 
-  /** See `MomentPins.keep`. It also ends the hold of an attempt that has failed. */
+  /** See `MomentPins.keep`. It also ends the pause of an attempt that has failed. */
   keep(part: MomentPart): void {
     this.#release(part.id);
     this.#pins.keep(part);
@@ -111,15 +111,15 @@ export class MomentParticipant {
   }
 
   #release(id: number | undefined): void {
-    const hold = this.#hold;
-    if (hold === undefined || hold.id !== id) return;
-    this.#hold = undefined;
-    hold.expiry.cancel();
-    for (const held of hold.groups) held.release();
+    const pause = this.#pause;
+    if (pause === undefined || pause.id !== id) return;
+    this.#pause = undefined;
+    pause.expiry.cancel();
+    for (const paused of pause.groups) paused.release();
   }
 
   stop(): void {
-    this.#release(this.#hold?.id);
+    this.#release(this.#pause?.id);
     this.#pins.stop();
   }
 }

@@ -9,9 +9,9 @@ export type RoutedGroup = Pick<GroupAtMoment, 'group' | 'splits'>;
 /** Some of the groups of a moment. */
 export type MomentPart = Pick<Moment, 'id' | 'groups'>;
 
-export interface HoldRequest {
+export interface PauseRequest {
   readonly id: number;
-  /** The hold ends by itself after this long, in ms. */
+  /** The pause ends by itself after this long, in ms. */
   readonly limitMs: number;
   readonly groups: readonly RoutedGroup[];
 }
@@ -27,9 +27,9 @@ export const CHECK_GROUPS: RequestKind<readonly RoutedGroup[], undefined> = {
   answer: nothing,
 };
 
-export const HOLD_WRITES: RequestKind<HoldRequest, readonly GroupAtMoment[]> = {
-  id: RequestId.BackupHold,
-  name: 'hold writes for a backup',
+export const PAUSE_WRITES: RequestKind<PauseRequest, readonly GroupAtMoment[]> = {
+  id: RequestId.BackupPause,
+  name: 'pause writes for a backup',
   question: struct({ id: varint, limitMs: varint, groups: ROUTED_GROUPS }),
   answer: GROUPS_AT_MOMENT,
 };

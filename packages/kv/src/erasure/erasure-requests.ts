@@ -26,7 +26,7 @@ export const ERASE_FILES: RequestKind<readonly ErasureTarget[], readonly MissedR
 };
 
 /** A leader is about to store so many bytes of its group anew. With 0, it is done. */
-export interface RoomClaim {
+export interface QuotaClaim {
   readonly group: number;
   readonly bytes: number;
   /** Whether the leader may have written under its previous claim. */
@@ -35,15 +35,15 @@ export interface RoomClaim {
 
 export interface ClaimAnswer {
   readonly fits: boolean;
-  /** Whether other claims take room, which they will give back. */
+  /** Whether other claims take space, which they will give back. */
   readonly hasRivals: boolean;
   /** Whether the replaced bytes must be freed at once. */
   readonly isTight: boolean;
 }
 
-export const CLAIM_ROOM: RequestKind<RoomClaim, ClaimAnswer> = {
-  id: RequestId.EraseRoom,
-  name: 'claim room to store states anew',
+export const CLAIM_QUOTA: RequestKind<QuotaClaim, ClaimAnswer> = {
+  id: RequestId.EraseQuota,
+  name: 'claim space to store states anew',
   question: struct({ group: varint, bytes: varint, hasWritten: flag }),
   answer: struct({ fits: flag, hasRivals: flag, isTight: flag }),
 };

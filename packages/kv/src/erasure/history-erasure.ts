@@ -15,7 +15,7 @@ import { noteOfDeletes, notesAfter } from '../store/compacted-deletes.js';
 import type { KvStore } from '../store/kv-store.js';
 import { lastOwnVersion, ownRevisions } from '../store/own-revisions.js';
 import type { ErasedHistory } from './erasure-requests.js';
-import { RewritingRooms } from './rewriting-rooms.js';
+import { RewriteBudgets } from './rewrite-budgets.js';
 
 const DAY_MS = 86_400_000;
 /** The history keeps a version for at most about this long, however little is written (ms). */
@@ -33,13 +33,13 @@ const TIME_KEY = Uint8Array.of(1);
 /** Removes deleted and overwritten data from the state of the groups that this node leads. */
 export class HistoryErasure {
   readonly #context: EndpointContext;
-  readonly #rooms: RewritingRooms;
+  readonly #budgets: RewriteBudgets;
   /** When each store last had its instances rewritten, in ms since 1970. */
   readonly #rewrittenAt = new WeakMap<KvStore, number>();
 
   constructor(context: EndpointContext, services: MemberServices | undefined, stopped: AbortSignal) {
     this.#context = context;
-    this.#rooms = new RewritingRooms(context, services, stopped);
+    this.#budgets = new RewriteBudgets(context, services, stopped);
   }
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
@@ -91,7 +91,7 @@ export class HistoryErasure {
       while (hasCompactedVersions(this.#storeOf(group)) && runtime.now() < until)
         await delay(runtime, DROPPING.pollMs, signal);
     };
-    return await calls?.dropOverwritten?.(group, this.#rooms.of(group, compact, signal), signal);
+    return await calls?.dropOverwritten?.(group, this.#budgets.of(group, compact, signal), signal);
   }
 
   /** A result may have deleted data. Those of idempotency keys, which have a stamp, must last as promised. */

@@ -1,5 +1,4 @@
-// An import holds instances with keys and leases of its own, which end with it. They have room beside the quota, so
-// that they crowd out neither its lines nor the application.
+// Recognises and counts holds: the marker keys with which an import pauses instances. See hold-allowance.ts.
 import type { Command } from '@flotilla/protocol';
 import {
   HOLDS_FOLDER,

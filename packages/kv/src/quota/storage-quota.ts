@@ -7,7 +7,7 @@ import { expectedGrowth } from '../store/command-execution.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
 import { type Exceeded, fits, quotaExceeded } from './growth.js';
-import { HoldRoom } from './hold-room.js';
+import { HoldAllowance } from './hold-allowance.js';
 import { mayPutHold } from './hold-use.js';
 import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
 import { VisitorQuota } from './visitor-quota.js';
@@ -44,7 +44,7 @@ export class StorageQuota {
   /** @internal */
   readonly visitors: VisitorQuota = new VisitorQuota();
   /** @internal */
-  readonly holds: HoldRoom = new HoldRoom();
+  readonly holds: HoldAllowance = new HoldAllowance();
   readonly #stores = new Map<number, KvStoreMemory>();
   readonly #listeners = new Set<(state: QuotaState) => void>();
   #bounds: readonly QuotaBound[] = [];

@@ -70,7 +70,7 @@ export interface MachinesReport {
   readonly indexes?: readonly {
     readonly machine: string;
     readonly index: string;
-    /** Those in which some member's edition of the index cannot be searched yet. */
+    /** Those in which some member's version of the index cannot be searched yet. */
     readonly vshardsLeft: number;
     readonly instances: number;
     /** Those that the build has not reached, roughly. */
@@ -141,7 +141,7 @@ export interface CallHandler {
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
   awaitsLevel?(): boolean;
   /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
-  dropOverwritten?(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined>;
+  dropOverwritten?(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined>;
   /** The same for what is too costly to do each day. */
   eraseOnRequest?(group: number, signal: AbortSignal): Promise<string | undefined>;
   /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
@@ -165,7 +165,7 @@ export function noMachine(): FlotillaError<'InvalidArgument'> {
 }
 
 /** Keeps the rewriting of keys within the quota, for which their old values count until they are compacted. */
-export interface RewritingRoom {
+export interface RewriteBudget {
   /** About as much should be rewritten at a time. */
   readonly stepBytes: number;
   /** Resolves to false, without calling `rewrite`, if so many bytes would fill the quota. */

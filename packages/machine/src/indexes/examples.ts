@@ -6,7 +6,7 @@ import type { ShapedState, Steps } from '@flotilla/machine-format/internal';
 import {
   entriesPrefix,
   fromOneByteString,
-  type IndexPlace,
+  type IndexLocation,
   instancesPrefix,
   keyspacePrefix,
 } from '@flotilla/protocol/internal';
@@ -26,8 +26,8 @@ export interface Example {
   readonly state: ShapedState;
   /** See `ENTRIES_SUFFIX`. */
   readonly list: Uint8Array;
-  /** The places that are complete in its vShard, so that its list is right for them. */
-  readonly built: readonly IndexPlace[];
+  /** The locations that are complete in its vShard, so that its list is right for them. */
+  readonly built: readonly IndexLocation[];
 }
 
 export function exampleOf(store: KvStore, { address, state, entries }: Visited): Example {
@@ -35,8 +35,8 @@ export function exampleOf(store: KvStore, { address, state, entries }: Visited):
   return { state: state.current, list: entries, built };
 }
 
-/** The entries of a list in one place, as a `Result`. */
-export function storedResultOf(list: Uint8Array, { name }: IndexPlace): string {
+/** The entries of a list in one location, as a `Result`. */
+export function storedResultOf(list: Uint8Array, { name }: IndexLocation): string {
   try {
     const lines = utf8Decode(list).split('\n');
     return lines.flatMap((line) => (line.startsWith(`${name}/`) ? [line.slice(name.length + 1)] : [])).join('\n');
@@ -78,11 +78,11 @@ export function* examplesIn(stores: readonly KvStore[], machine: string, committ
 /** An index may have entries for very few instances, so its own first and last ones are among the sources. */
 function headsIn(store: KvStore, machine: string, count: number): string[] {
   const instances = keyspacePrefix(0) + instancesPrefix(machine);
-  const places = new IndexBuilds(store, machine).somePlaces.map(
+  const locations = new IndexBuilds(store, machine).someLocations.map(
     ({ name }) => `${keyspacePrefix(0)}${entriesPrefix(machine)}${name}/`,
   );
   const sources = [
-    ...places.flatMap((prefix) => [false, true].map((isLast) => heads(store, prefix, isLast, count, storedHeadOf))),
+    ...locations.flatMap((prefix) => [false, true].map((isLast) => heads(store, prefix, isLast, count, storedHeadOf))),
     recentHeads(store, instances, count),
     ...[false, true].map((isLast) =>
       heads(store, instances, isLast, count, (key) => key.slice(0, key.indexOf('}') + 1)),

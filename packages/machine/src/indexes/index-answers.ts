@@ -1,4 +1,4 @@
-// Tells a search which edition of an index it must read, and what that waits for.
+// Tells a search which version of an index it must read, and what that waits for.
 import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { IndexAnswer, IndexAsker } from '@flotilla/machine-format/internal';
@@ -19,34 +19,41 @@ type AnswerParts = KeeperParts & { readonly keeper: IndexKeeper };
 /** Rejects with InvalidArgument if no live member has the index. */
 export async function answerAboutIndex(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {
   const { store, machine, index, asker } = question;
-  const editions = parts.editions.of(machine);
-  if (editions === undefined) return answerByText(parts, question);
-  const settling = editions.whenSettled();
+  const indexVersions = parts.indexVersions.of(machine);
+  if (indexVersions === undefined) return answerByText(parts, question);
+  const settling = indexVersions.whenSettled();
   // Another member can answer meanwhile, unless the question is about this one's code.
   if (settling !== undefined && asker?.node !== parts.node.nodeId)
     throw notReady('this member is comparing its indexes');
   await settling;
-  const edition = editionFor(index, asker, editions.holdings);
-  if (edition === undefined) {
+  const indexVersion = indexVersionFor(index, asker, indexVersions.holdings);
+  if (indexVersion === undefined) {
     await checkKnown(parts, question);
-    return { signature: undefined, obstacle: 'no running member has compared its code yet', hasEditions: true };
+    return { signature: undefined, obstacle: 'no running member has compared its code yet', hasIndexVersions: true };
   }
-  const places = editions.plan.places.filter((each) => each.index === index && each.edition === edition);
+  const locations = indexVersions.plan.locations.filter(
+    (each) => each.index === index && each.indexVersion === indexVersion,
+  );
   const { obstacles } = parts.keeper.progressOf(store, machine);
-  const [obstacle] = places.flatMap(({ name }) => obstacles.get(name)?.reason ?? []);
-  return { signature: edition, obstacle, hasEditions: true, hasSide: places.some(({ name }) => name !== index) };
+  const [obstacle] = locations.flatMap(({ name }) => obstacles.get(name)?.reason ?? []);
+  return {
+    signature: indexVersion,
+    obstacle,
+    hasIndexVersions: true,
+    hasSide: locations.some(({ name }) => name !== index),
+  };
 }
 
-/** A member gets the edition of its own code. A client gets the one in the main place, which is the old one. */
-function editionFor(index: string, asker: IndexAsker | undefined, holdings: Holdings): string | undefined {
+/** A member gets the version of its own code. A client gets the one in the main location, which is the old one. */
+function indexVersionFor(index: string, asker: IndexAsker | undefined, holdings: Holdings): string | undefined {
   const main = mainOf(index, holdings);
-  if (asker === undefined) return main?.edition;
+  if (asker === undefined) return main?.indexVersion;
   if (asker.declared !== undefined) return asker.declared;
   const isSame = (holding: Holding): boolean => holding.index === index && holding.text === asker.text;
-  if (asker.node !== 0) return holdings.get(asker.node)?.find(isSame)?.edition;
+  if (asker.node !== 0) return holdings.get(asker.node)?.find(isSame)?.indexVersion;
   // The caller has the code but is not a member, such as a tab without a replica.
   const alike = [...holdings.values()].flat().filter(isSame);
-  return (alike.find(({ edition }) => edition === main?.edition) ?? alike[0] ?? main)?.edition;
+  return (alike.find(({ indexVersion }) => indexVersion === main?.indexVersion) ?? alike[0] ?? main)?.indexVersion;
 }
 
 async function answerByText(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {

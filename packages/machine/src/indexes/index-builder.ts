@@ -10,7 +10,7 @@ import type { Proposer } from '../leader/proposer.js';
 import { AWAITS_FIELD, checkNoPassingGap, type EntryLists, type Gap, type Indexed } from './entry-lists.js';
 import { type Example, exampleOf, storedResultOf } from './examples.js';
 import { type BuildStep, IndexBuilds } from './index-builds.js';
-import { type IndexPlan, type PlannedPlace, signaturesOf } from './index-plan.js';
+import { type IndexPlan, type PlannedLocation, signaturesOf } from './index-plan.js';
 import type { InstanceWalks, Visited, Walk } from './instance-walks.js';
 
 /** The indexes that one group should have for one machine. */
@@ -35,7 +35,7 @@ interface BuilderParts {
   readonly isCurrent: () => boolean;
   /** Whether the quota leaves room for more entries. */
   readonly hasRoom: (entries: EntriesUse) => boolean;
-  /** See `MachineEditions.doubt`. */
+  /** See `MachineIndexVersions.doubt`. */
   readonly doubt: (example: Example) => Promise<void> | undefined;
 }
 
@@ -46,16 +46,16 @@ const NOT_MIGRATED: Gap = { reason: 'an instance cannot be migrated' };
 
 /** One attempt to make the indexes of a group right. The log decides whether it counts: see `IndexBuilds`. */
 export class IndexBuilder {
-  /** For each place that cannot be completed, the first instance that it lacks. */
-  readonly gaps: Map<PlannedPlace, Gap & { readonly key: string | undefined }> = new Map();
+  /** For each location that cannot be completed, the first instance that it lacks. */
+  readonly gaps: Map<PlannedLocation, Gap & { readonly key: string | undefined }> = new Map();
   /** The instances that the present walk has looked at, in vShards that lack a mark. */
   visited = 0;
   readonly #order: BuildOrder;
   readonly #parts: BuilderParts;
   readonly #builds: IndexBuilds;
-  /** The places that each vShard lacks for a gap. */
-  readonly #incomplete = new Map<number, Set<PlannedPlace>>();
-  /** The names of the places that count as built, although an instance has other entries than their code gives. */
+  /** The locations that each vShard lacks for a gap. */
+  readonly #incomplete = new Map<number, Set<PlannedLocation>>();
+  /** The names of the locations that count as built, although an instance has other entries than their code gives. */
   readonly #outdated = new Set<string>();
   #doubted: Example | undefined;
 
@@ -68,8 +68,8 @@ export class IndexBuilder {
   /** The vShards in which the log says that there is something to build. */
   static unfinished({ store, machine, plan, vshards }: BuildOrder): readonly number[] {
     const builds = new IndexBuilds(store, machine);
-    if (plan.places.length === 0) return builds.hasAny ? vshards : [];
-    return vshards.filter((vshard) => !builds.isFinished(vshard, plan.places));
+    if (plan.locations.length === 0) return builds.hasAny ? vshards : [];
+    return vshards.filter((vshard) => !builds.isFinished(vshard, plan.locations));
   }
 
   /**
@@ -79,10 +79,10 @@ export class IndexBuilder {
   async run(isChecked: boolean): Promise<void> {
     const { plan, vshards: all } = this.#order;
     const unfinished = IndexBuilder.unfinished(this.#order);
-    if (unfinished.length === 0 && (plan.places.length === 0 || (await this.#walk(all, false)))) return;
+    if (unfinished.length === 0 && (plan.locations.length === 0 || (await this.#walk(all, false)))) return;
     let vshards = isChecked && unfinished.length > 0 ? unfinished : all;
     for (; ; vshards = all) {
-      await this.#log({ isEnd: false, indexes: plan.places, outdated: [...this.#outdated], vshards });
+      await this.#log({ isEnd: false, indexes: plan.locations, outdated: [...this.#outdated], vshards });
       if (await this.#walk(vshards, true)) break;
     }
     const ends = vshards.map((vshard) => ({ vshard, ...this.#endOf(vshard) }));
@@ -96,12 +96,14 @@ export class IndexBuilder {
   /** An imported instance that cannot be indexed must not stop searches. Its vShard keeps its marks and its note. */
   #endOf(vshard: number): Pick<BuildStep, 'indexes' | 'outdated'> {
     const incomplete = [...(this.#incomplete.get(vshard) ?? [])];
-    const kept = incomplete.filter((place) => this.#builds.mayLackImported(place, vshard));
-    const indexes = this.#order.plan.places.filter((place) => kept.includes(place) || !incomplete.includes(place));
+    const kept = incomplete.filter((location) => this.#builds.mayLackImported(location, vshard));
+    const indexes = this.#order.plan.locations.filter(
+      (location) => kept.includes(location) || !incomplete.includes(location),
+    );
     return { indexes, outdated: kept.map(({ name }) => name) };
   }
 
-  /** Resolves to false as soon as one of the built places turns out to be outdated. */
+  /** Resolves to false as soon as one of the built locations turns out to be outdated. */
   async #walk(vshards: readonly number[], mayWrite: boolean): Promise<boolean> {
     const { walks, isCurrent, doubt } = this.#parts;
     this.visited = 0;
@@ -121,18 +123,18 @@ export class IndexBuilder {
     const { state, address } = instance;
     if (lacksEntries(store, address.stored)) return this.#clear(instance);
     const vshard = vshardOfKey(address.key);
-    const built = plan.places.filter((place) => this.#builds.isRight(place, vshard));
-    if (built.length < plan.places.length) this.visited++;
+    const built = plan.locations.filter((location) => this.#builds.isRight(location, vshard));
+    if (built.length < plan.locations.length) this.visited++;
     const indexed = this.#parts.lists.listOf({ machine, code, plan, state, spareBytes: PATCH_BYTES_MAX });
     const compare = (right: Indexed): Promise<void> | undefined => {
       checkNoPassingGap(right);
       const isSame = equals(right.list, instance.entries);
-      for (const place of built) {
-        const gap = right.gaps.get(place);
+      for (const location of built) {
+        const gap = right.gaps.get(location);
         // A state that cannot be sent says nothing against the entries that its command has written.
-        if (gap !== undefined && place.holders !== undefined) return this.#keepAsItIs(instance, right, built);
-        if (gap === undefined && (isSame || isSameIn(place, right.list, instance.entries))) continue;
-        this.#outdated.add(place.name);
+        if (gap !== undefined && location.holders !== undefined) return this.#keepAsItIs(instance, right, built);
+        if (gap === undefined && (isSame || isSameIn(location, right.list, instance.entries))) continue;
+        this.#outdated.add(location.name);
         this.#doubted ??= exampleOf(store, instance);
       }
       if (this.#doubted !== undefined) return undefined;
@@ -155,29 +157,34 @@ export class IndexBuilder {
     const { group, store, plan } = this.#order;
     await this.#parts.proposer.migrate(group, store, address, state.current.version, {
       ...plan,
-      places: [],
+      locations: [],
       signatures: '',
     });
   }
 
-  /** A write would cost the vShard a place that it has, so it lacks the new ones instead. */
-  #keepAsItIs(instance: Visited, { gaps }: Indexed, built: readonly PlannedPlace[]): undefined {
+  /** A write would cost the vShard a location that it has, so it lacks the new ones instead. */
+  #keepAsItIs(instance: Visited, { gaps }: Indexed, built: readonly PlannedLocation[]): undefined {
     const [gap] = gaps.values();
-    const lacking = this.#order.plan.places.filter((place) => !built.includes(place));
-    this.#noteGaps(instance, new Map(lacking.map((place) => [place, gaps.get(place) ?? (gap as Gap)])));
+    const lacking = this.#order.plan.locations.filter((location) => !built.includes(location));
+    this.#noteGaps(instance, new Map(lacking.map((location) => [location, gaps.get(location) ?? (gap as Gap)])));
   }
 
-  async #write(instance: Visited, { list, gaps }: Indexed, built: readonly PlannedPlace[]): Promise<void> {
+  async #write(instance: Visited, { list, gaps }: Indexed, built: readonly PlannedLocation[]): Promise<void> {
     const { group, store, plan, version, code } = this.#order;
     // An imported instance gets its entries for as long as a command would.
-    const searched = plan.places.filter((place) => this.#builds.isBuilt(place, vshardOfKey(instance.address.key)));
+    const searched = plan.locations.filter((location) =>
+      this.#builds.isBuilt(location, vshardOfKey(instance.address.key)),
+    );
     // The walk goes on, since other instances may have entries to free.
     if (list.length > instance.entries.length && !this.#parts.hasRoom(useOf(plan, searched, instance.entries))) {
-      const unbuilt = plan.places.filter((place) => !built.includes(place));
-      return this.#noteGaps(instance, new Map(unbuilt.map((place) => [place, NO_ROOM])));
+      const unbuilt = plan.locations.filter((location) => !built.includes(location));
+      return this.#noteGaps(instance, new Map(unbuilt.map((location) => [location, NO_ROOM])));
     }
     if (!code.canMigrate(version, instance.state))
-      return this.#noteGaps(instance, new Map(plan.places.map((place) => [place, gaps.get(place) ?? NOT_MIGRATED])));
+      return this.#noteGaps(
+        instance,
+        new Map(plan.locations.map((location) => [location, gaps.get(location) ?? NOT_MIGRATED])),
+      );
     const written = await this.#parts.proposer.migrate(group, store, instance.address, version, plan);
     checkNoPassingGap(written);
     this.#noteGaps(instance, written.gaps);
@@ -185,9 +192,9 @@ export class IndexBuilder {
 
   #noteGaps({ address }: Visited, gaps: Indexed['gaps']): void {
     const vshard = vshardOfKey(address.key);
-    for (const [place, gap] of gaps) {
-      this.#incomplete.set(vshard, (this.#incomplete.get(vshard) ?? new Set()).add(place));
-      if (!this.gaps.has(place)) this.gaps.set(place, { ...gap, key: address.userKey });
+    for (const [location, gap] of gaps) {
+      this.#incomplete.set(vshard, (this.#incomplete.get(vshard) ?? new Set()).add(location));
+      if (!this.gaps.has(location)) this.gaps.set(location, { ...gap, key: address.userKey });
     }
   }
 
@@ -199,12 +206,12 @@ export class IndexBuilder {
   }
 }
 
-function isSameIn(place: PlannedPlace, one: Uint8Array, other: Uint8Array): boolean {
-  return storedResultOf(one, place) === storedResultOf(other, place);
+function isSameIn(location: PlannedLocation, one: Uint8Array, other: Uint8Array): boolean {
+  return storedResultOf(one, location) === storedResultOf(other, location);
 }
 
-function useOf({ places }: IndexPlan, searched: readonly PlannedPlace[], list: Uint8Array): EntriesUse {
-  const others = places.filter((place) => !searched.includes(place));
+function useOf({ locations }: IndexPlan, searched: readonly PlannedLocation[], list: Uint8Array): EntriesUse {
+  const others = locations.filter((location) => !searched.includes(location));
   if (others.length === 0) return 'missing';
-  return others.every((place) => storedResultOf(list, place) !== '') ? 'replacing' : 'new';
+  return others.every((location) => storedResultOf(list, location) !== '') ? 'replacing' : 'new';
 }

@@ -8,7 +8,7 @@ import {
   buildsPrefix,
   builtPrefix,
   importNotesPrefix,
-  type IndexPlace,
+  type IndexLocation,
   keyInVshard,
   keyspacePrefix,
 } from '@flotilla/protocol/internal';
@@ -19,7 +19,7 @@ interface Build {
   /** Those of `indexes`. They come first, so that a write compares them without decoding the rest. */
   readonly signatures: string;
   /** The indexes that each write has kept since the build began. */
-  readonly indexes: readonly (IndexPlace & { readonly isBuilt: boolean })[];
+  readonly indexes: readonly (IndexLocation & { readonly isBuilt: boolean })[];
   /** Names the build while it runs, or after it has failed. 0 once it has finished. */
   readonly id: number;
 }
@@ -29,7 +29,7 @@ export interface BuildStep {
   readonly id: number;
   readonly isEnd: boolean;
   /** At the begin, all indexes of the leader. At the end, those that it has found or made right in each instance. */
-  readonly indexes: readonly IndexPlace[];
+  readonly indexes: readonly IndexLocation[];
   /**
    * At the begin, the names of indexes that count as built, although an instance has other entries than their code
    * gives. At the end, of those that stay built without an imported instance.
@@ -45,7 +45,7 @@ const BUILD = struct<Build>({
   indexes: list(struct<Build['indexes'][number]>({ ...INDEX, isBuilt: flag })),
   id: varint,
 });
-export const SIGNED_INDEXES: Codec<readonly IndexPlace[]> = list(struct<IndexPlace>(INDEX));
+export const SIGNED_INDEXES: Codec<readonly IndexLocation[]> = list(struct<IndexLocation>(INDEX));
 export const BUILD_STEP: Codec<BuildStep> = struct<BuildStep>({
   id: varint,
   isEnd: flag,
@@ -80,8 +80,8 @@ export class IndexBuilds {
     return false;
   }
 
-  /** The places of the first vShard that has any. */
-  get somePlaces(): readonly IndexPlace[] {
+  /** The locations of the first vShard that has any. */
+  get someLocations(): readonly IndexLocation[] {
     for (const [key, { newest }] of this.#store.ascending(this.#prefix, 'live')) {
       if (!key.startsWith(this.#prefix)) break;
       if (!newest.deleted) return buildIn(newest.value).indexes;
@@ -93,28 +93,30 @@ export class IndexBuilds {
     return this.#store.latest(keyInVshard(this.#prefix, vshard)) !== undefined;
   }
 
-  /** Whether exactly these places are built in a vShard. */
-  isFinished(vshard: number, wanted: readonly IndexPlace[]): boolean {
+  /** Whether exactly these locations are built in a vShard. */
+  isFinished(vshard: number, wanted: readonly IndexLocation[]): boolean {
     const { signatures, id } = this.#read(vshard);
-    return id === 0 && signatures === signaturesOf(wanted) && wanted.every((place) => this.isRight(place, vshard));
+    return (
+      id === 0 && signatures === signaturesOf(wanted) && wanted.every((location) => this.isRight(location, vshard))
+    );
   }
 
-  /** Whether searches may read a place in a vShard. */
-  isBuilt(place: IndexPlace, vshard: number): boolean {
-    return this.#store.latest(this.#markOf(place, vshard)) !== undefined;
+  /** Whether searches may read a location in a vShard. */
+  isBuilt(location: IndexLocation, vshard: number): boolean {
+    return this.#store.latest(this.#markOf(location, vshard)) !== undefined;
   }
 
   /** Whether it also has the right entries for each instance, which it may not after an import. */
-  isRight(place: IndexPlace, vshard: number): boolean {
-    return this.isBuilt(place, vshard) && this.#importNote(vshard) === undefined;
+  isRight(location: IndexLocation, vshard: number): boolean {
+    return this.isBuilt(location, vshard) && this.#importNote(vshard) === undefined;
   }
 
-  /** Whether searches read a place, although imported instances may be missing from it. */
-  mayLackImported(place: IndexPlace, vshard: number): boolean {
-    return this.isBuilt(place, vshard) && this.#importNote(vshard) !== undefined;
+  /** Whether searches read a location, although imported instances may be missing from it. */
+  mayLackImported(location: IndexLocation, vshard: number): boolean {
+    return this.isBuilt(location, vshard) && this.#importNote(vshard) !== undefined;
   }
 
-  rightIn(vshard: number): IndexPlace[] {
+  rightIn(vshard: number): IndexLocation[] {
     return this.#importNote(vshard) === undefined ? this.#read(vshard).indexes.filter(({ isBuilt }) => isBuilt) : [];
   }
 
@@ -155,7 +157,7 @@ export class IndexBuilds {
   }
 
   #begin(vshard: number, build: Build, { id, indexes, outdated }: BuildStep): void {
-    const stays = (index: IndexPlace): boolean => !outdated.includes(index.name) && this.isBuilt(index, vshard);
+    const stays = (index: IndexLocation): boolean => !outdated.includes(index.name) && this.isBuilt(index, vshard);
     this.#write(
       vshard,
       build,
@@ -165,7 +167,8 @@ export class IndexBuilds {
   }
 
   #end(vshard: number, build: Build, step: BuildStep): void {
-    const isRight = ({ signature }: IndexPlace): boolean => step.indexes.some((each) => each.signature === signature);
+    const isRight = ({ signature }: IndexLocation): boolean =>
+      step.indexes.some((each) => each.signature === signature);
     const indexes = build.indexes.map((index) => ({ ...index, isBuilt: isRight(index) }));
     this.#write(vshard, build, indexes, indexes.every(isRight) ? 0 : step.id);
   }
@@ -188,7 +191,7 @@ export class IndexBuilds {
     return stored === undefined ? NO_BUILD : buildIn(stored.value);
   }
 
-  #markOf({ name, signature }: IndexPlace, vshard: number): string {
+  #markOf({ name, signature }: IndexLocation, vshard: number): string {
     return keyInVshard(KEYSPACE + builtPrefix(this.#machine, name, signature), vshard);
   }
 }

@@ -19,7 +19,7 @@ export interface CodedIndex {
   readonly name: string;
   /** See `signatureOf`. */
   readonly signature: string;
-  /** The edition that follows from its declared revision, if it has one. */
+  /** The version that follows from its declared revision, if it has one. */
   readonly declared: string | undefined;
 }
 

@@ -12,7 +12,7 @@ import type { MemberCode } from '../replica/member-code.js';
 import type { EntryLists } from './entry-lists.js';
 import { type BuildOrder, IndexBuilder } from './index-builder.js';
 import { IndexBuilds } from './index-builds.js';
-import type { IndexEditions } from './index-editions.js';
+import type { IndexVersions } from './index-versions.js';
 import { type IndexFailurePrinter, publicReasonOf } from './index-failure.js';
 import { type IndexPlan, signaturesOf } from './index-plan.js';
 import { type InstanceWalks, vshardsByGroup } from './instance-walks.js';
@@ -39,7 +39,7 @@ export interface Progress {
   plan?: IndexPlan;
   nextLookAt: number;
   builder?: IndexBuilder | undefined;
-  /** By the name of the place. `lasts`: an operator must act. */
+  /** By the name of the location. `lasts`: an operator must act. */
   obstacles: ReadonlyMap<string, { readonly reason: string; readonly lasts: boolean }>;
 }
 
@@ -53,7 +53,7 @@ export interface KeeperParts {
   readonly leadership: Leadership;
   readonly memberIndexes: MemberIndexes;
   readonly instanceWalks: InstanceWalks;
-  readonly editions: IndexEditions;
+  readonly indexVersions: IndexVersions;
   readonly lists: EntryLists;
   readonly indexFailures: IndexFailurePrinter;
   /** @throws {FlotillaError} NotReady while the group may not log changes */
@@ -93,30 +93,30 @@ export class IndexKeeper {
   }
 
   #look(group: number, store: KvStore, machine: string): void {
-    const { node, runtime, machines, members, leadership, editions } = this.#parts;
+    const { node, runtime, machines, members, leadership, indexVersions } = this.#parts;
     const progress = this.progressOf(store, machine);
     const code = machines.codeOf(machine);
     const version = members.knownVersion(machine);
-    const plan = editions.planOf(machine, version);
+    const plan = indexVersions.planOf(machine, version);
     const isDue = runtime.now() >= progress.nextLookAt || (plan !== progress.plan && progress.nextLookAt < Infinity);
     if (this.#isStopped || this.#running >= RUNNING_MAX || !isDue || code?.indexes(version) === undefined) return;
     const checkedFor = this.#codeOfMembers(machine, version, plan);
     const isChecked = progress.checkedFor === checkedFor;
     if (isChecked && progress.revision === store.revision) return;
     progress.plan = plan;
-    if (plan.places.length === 0 && !new IndexBuilds(store, machine).hasAny)
+    if (plan.locations.length === 0 && !new IndexBuilds(store, machine).hasAny)
       return this.#rest(progress, store, checkedFor);
     const vshards = leadership.leads(group) ? vshardsByGroup(node.routing()).get(group) : undefined;
     if (vshards === undefined) return;
     const order = { group, store, machine, code, version, plan, vshards };
     if (isChecked && IndexBuilder.unfinished(order).length === 0) return this.#rest(progress, store, checkedFor);
-    void editions.of(machine)?.whenSettled();
-    if (editions.of(machine)?.isSettled !== false) void this.#build(order, progress, isChecked);
+    void indexVersions.of(machine)?.whenSettled();
+    if (indexVersions.of(machine)?.isSettled !== false) void this.#build(order, progress, isChecked);
   }
 
   /** Changes with each start of a member, since that one may have led a group with other code before. */
   #codeOfMembers(machine: string, version: number, { signatures }: IndexPlan): string {
-    return `${version} ${this.#parts.members.starts} ${signatures} ${this.#parts.editions.of(machine)?.suspicion}`;
+    return `${version} ${this.#parts.members.starts} ${signatures} ${this.#parts.indexVersions.of(machine)?.suspicion}`;
   }
 
   #rest(progress: Progress, { revision }: KvStore, checkedFor: string): void {
@@ -147,7 +147,7 @@ export class IndexKeeper {
       const failure = toFlotillaError(error);
       const reason = failure.code === 'NotReady' ? reasonOf(failure) : `its build has met ${failure.code}`;
       const lasts = failure.code === 'QuotaExceeded';
-      progress.obstacles = new Map(order.plan.places.map(({ name }) => [name, { reason, lasts }]));
+      progress.obstacles = new Map(order.plan.locations.map(({ name }) => [name, { reason, lasts }]));
       pauseMs = lasts ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     }
     progress.builder = undefined;
@@ -156,27 +156,27 @@ export class IndexKeeper {
   }
 
   #builderOf(order: BuildOrder): IndexBuilder {
-    const { runtime, groups, instanceWalks, lists, editions, proposerFor } = this.#parts;
+    const { runtime, groups, instanceWalks, lists, indexVersions, proposerFor } = this.#parts;
     const { group, machine, version, plan } = order;
     return new IndexBuilder(order, {
       walks: instanceWalks,
       lists,
       proposer: proposerFor(group),
       id: 2 + Math.floor(runtime.random() * 2 ** 48),
-      isCurrent: () => editions.planOf(machine, version) === plan,
+      isCurrent: () => indexVersions.planOf(machine, version) === plan,
       hasRoom: (entries) =>
         growthRefusal(groups.quota, group, false) === undefined &&
         (groups.quota.state === 'room' ||
           entries === 'missing' ||
           (entries === 'replacing' && groups.quota.uses.every(({ used, limit }) => used < REPLACING_UNTIL * limit))),
-      doubt: (example) => editions.of(machine)?.doubt(example),
+      doubt: (example) => indexVersions.of(machine)?.doubt(example),
     });
   }
 
   /** Below cluster level 8, leaders with different indexes would undo each other's builds. */
   async #checkMembersAgree({ machine, version, plan }: BuildOrder): Promise<void> {
-    const { node, editions, memberIndexes } = this.#parts;
-    if (editions.of(machine) !== undefined) return;
+    const { node, indexVersions, memberIndexes } = this.#parts;
+    if (indexVersions.of(machine) !== undefined) return;
     const members = await memberIndexes.ofLiveMembers(machine);
     for (const [member, versions] of members) {
       const theirs = versions.find((each) => each.version === version)?.indexes;

@@ -23,7 +23,7 @@ export class IndexMonitor {
     metrics.register(
       'gauge',
       'flotilla_machine_index_unbuilt_vshards',
-      'vShards that this member leads in which an edition of an index cannot be searched yet.',
+      'vShards that this member leads in which a version of an index cannot be searched yet.',
       samples('vshardsLeft'),
     );
     metrics.register(
@@ -36,26 +36,26 @@ export class IndexMonitor {
 
   /** One item for each index that a live member has. */
   report(): BuildReport[] {
-    const { machines, members, editions } = this.#parts;
+    const { machines, members, indexVersions } = this.#parts;
     return machines.names.flatMap((machine) => {
-      const { places } = editions.planOf(machine, members.knownVersion(machine));
-      return [...new Set(places.map(({ index }) => index))].map((index) => this.#reportOf(machine, index));
+      const { locations } = indexVersions.planOf(machine, members.knownVersion(machine));
+      return [...new Set(locations.map(({ index }) => index))].map((index) => this.#reportOf(machine, index));
     });
   }
 
   #reportOf(machine: string, index: string): BuildReport {
-    const { node, groups, members, leadership, editions, keeper, instancesIn } = this.#parts;
-    const places = editions
+    const { node, groups, members, leadership, indexVersions, keeper, instancesIn } = this.#parts;
+    const locations = indexVersions
       .planOf(machine, members.knownVersion(machine))
-      .places.filter((each) => each.index === index);
-    const byEdition = [...Map.groupBy(places, ({ edition }) => edition).values()];
+      .locations.filter((each) => each.index === index);
+    const byVersion = [...Map.groupBy(locations, ({ indexVersion }) => indexVersion).values()];
     const total = { machine, index, vshardsLeft: 0, instances: 0, instancesLeft: 0, obstacle: null as string | null };
     for (const [group, vshards] of vshardsByGroup(node.routing())) {
       const store = leadership.leads(group) ? groups.machine(group)?.store : undefined;
       if (store === undefined) continue;
       const builds = new IndexBuilds(store, machine);
       const left = vshards.filter((vshard) =>
-        byEdition.some((own) => !own.some((place) => builds.isRight(place, vshard))),
+        byVersion.some((own) => !own.some((location) => builds.isRight(location, vshard))),
       );
       const { builder, obstacles } = keeper.progressOf(store, machine);
       const instances = instancesIn(group, machine);
@@ -66,7 +66,7 @@ export class IndexMonitor {
         0,
         Math.ceil((instances * left.length) / vshards.length) - (builder?.visited ?? 0),
       );
-      total.obstacle ??= places.map(({ name }) => obstacles.get(name)).find((each) => each?.lasts)?.reason ?? null;
+      total.obstacle ??= locations.map(({ name }) => obstacles.get(name)).find((each) => each?.lasts)?.reason ?? null;
     }
     return total;
   }

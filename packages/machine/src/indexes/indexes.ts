@@ -26,17 +26,17 @@ export function indexesOf(given: CheckParts & { instancesIn(group: number, machi
   const checks = parts.machines.names.map((machine) => new ReplicaCheck(parts, machine));
   return {
     compare() {
-      parts.editions.tick();
+      parts.indexVersions.tick();
       for (const check of checks) check.tick();
     },
     build: () => parts.keeper.check(),
     answer: (store, machine, call) =>
       answerAboutIndex(parts, { store, machine, index: call.name, asker: askerIn(call) }),
-    awaitsLevel: () => parts.editions.awaitsLevel,
+    awaitsLevel: () => parts.indexVersions.awaitsLevel,
     report: () => monitor.report(),
     stop() {
       parts.keeper.stop();
-      parts.editions.stop();
+      parts.indexVersions.stop();
     },
   };
 }

@@ -1,6 +1,6 @@
 import { list, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { FeatureLevel, type IndexPlace } from '@flotilla/protocol/internal';
+import { FeatureLevel, type IndexLocation } from '@flotilla/protocol/internal';
 import { versionsOf } from '../define-machine.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { MemberCode } from '../replica/member-code.js';
@@ -11,7 +11,7 @@ import { IndexCode } from './index-code.js';
 interface VersionFacts {
   readonly machine: string;
   readonly version: number;
-  readonly indexes: readonly IndexPlace[];
+  readonly indexes: readonly IndexLocation[];
 }
 
 const MACHINE_INDEXES: RequestKind<Record<never, never>, readonly VersionFacts[]> = {

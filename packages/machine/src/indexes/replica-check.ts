@@ -6,13 +6,13 @@ import type { MachineCode } from '../instance/machine-code.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { resultOf } from './edition-choice.js';
+import { resultOf } from './version-choice.js';
 import { type Example, exampleOf, storedResultOf } from './examples.js';
 import { IndexBuilds } from './index-builds.js';
 import type { KeeperParts } from './index-keeper.js';
-import type { PlannedPlace } from './index-plan.js';
+import type { PlannedLocation } from './index-plan.js';
 import { loadInstance, type Visited } from './instance-walks.js';
-import type { MachineEditions } from './machine-editions.js';
+import type { MachineIndexVersions } from './machine-index-versions.js';
 
 /** A function that depends on more than the state would raise doubts without end. */
 const DOUBTS_MAX = 8;
@@ -33,7 +33,7 @@ export interface CheckParts extends KeeperParts {
 
 /**
  * Compares this member's index functions of one machine with what other leaders have written: with all instances once
- * after its start, and then with later writes. The examples for its editions may have missed a difference.
+ * after its start, and then with later writes. The examples for its versions may have missed a difference.
  */
 export class ReplicaCheck {
   readonly #parts: CheckParts;
@@ -54,15 +54,16 @@ export class ReplicaCheck {
   /** Call it several times a second. */
   tick(): void {
     const { runtime, jobs } = this.#parts;
-    const editions = this.#parts.editions.of(this.#machine);
-    if (editions === undefined || this.#placesIn(editions).length === 0 || this.#doubts >= DOUBTS_MAX) return;
-    if (!this.#hasBegun && editions.isSettled) void this.#checkAll(editions);
+    const indexVersions = this.#parts.indexVersions.of(this.#machine);
+    if (indexVersions === undefined || this.#locationsIn(indexVersions).length === 0 || this.#doubts >= DOUBTS_MAX)
+      return;
+    if (!this.#hasBegun && indexVersions.isSettled) void this.#checkAll(indexVersions);
     if (runtime.now() < this.#nextLookAt) return;
     this.#nextLookAt = Infinity;
-    jobs.add(`later writes ${this.#machine}`, this.#checkLaterWrites(editions), () => (this.#nextLookAt = 0));
+    jobs.add(`later writes ${this.#machine}`, this.#checkLaterWrites(indexVersions), () => (this.#nextLookAt = 0));
   }
 
-  async #checkAll(editions: MachineEditions): Promise<void> {
+  async #checkAll(indexVersions: MachineIndexVersions): Promise<void> {
     const { groups, leadership, instanceWalks } = this.#parts;
     this.#hasBegun = true;
     for (const group of Array.from(groups.groups())) {
@@ -73,17 +74,17 @@ export class ReplicaCheck {
       // If the replica leaves, others check its instances.
       await Promise.allSettled([
         instanceWalks.visitAll(walk, (instance) => {
-          if (this.#differs(editions, store, instance)) found.push(exampleOf(store, instance));
+          if (this.#differs(indexVersions, store, instance)) found.push(exampleOf(store, instance));
           return undefined;
         }),
       ]);
-      if (found[0] !== undefined && this.#doubts < DOUBTS_MAX) await this.#doubt(editions, found[0]);
+      if (found[0] !== undefined && this.#doubts < DOUBTS_MAX) await this.#doubt(indexVersions, found[0]);
     }
   }
 
-  *#checkLaterWrites(editions: MachineEditions): Steps {
+  *#checkLaterWrites(indexVersions: MachineIndexVersions): Steps {
     const { groups, leadership, committed, runtime } = this.#parts;
-    const areAlike = editions.texts.length === this.#code.newestIndexes.length;
+    const areAlike = indexVersions.texts.length === this.#code.newestIndexes.length;
     const written = Array.from(groups.groups(), (group) => {
       const store = groups.machine(group)?.store;
       return store === undefined
@@ -94,8 +95,8 @@ export class ReplicaCheck {
     for (const { store, head } of written.filter((_, at) => at % every === 0)) {
       if (areAlike && headIn(store, head).size > SMALL_BYTES_MAX) continue;
       const instance = yield* loadInstance(committed, store, head);
-      if (instance !== undefined && this.#differs(editions, store, instance)) {
-        yield this.#doubt(editions, exampleOf(store, instance));
+      if (instance !== undefined && this.#differs(indexVersions, store, instance)) {
+        yield this.#doubt(indexVersions, exampleOf(store, instance));
         this.#nextLookAt = runtime.now() + AFTER_DOUBT_MS;
         return;
       }
@@ -120,25 +121,27 @@ export class ReplicaCheck {
     return [...heads];
   }
 
-  /** Never rejects: if a member does not answer, the next tick of the editions compares again. */
-  #doubt(editions: MachineEditions, example: Example): Promise<unknown> {
+  /** Never rejects: if a member does not answer, the next tick of the versions compares again. */
+  #doubt(indexVersions: MachineIndexVersions, example: Example): Promise<unknown> {
     this.#doubts++;
-    return Promise.allSettled([editions.alarm(example)]);
+    return Promise.allSettled([indexVersions.alarm(example)]);
   }
 
   /** A declared revision needs no check. */
-  #placesIn({ plan }: MachineEditions): PlannedPlace[] {
+  #locationsIn({ plan }: MachineIndexVersions): PlannedLocation[] {
     const isUndeclared = (index: string): boolean =>
       this.#code.newestIndexes.some(({ name, declared }) => name === index && declared === undefined);
-    return plan.places.filter(({ holders, index }) => holders === undefined && isUndeclared(index));
+    return plan.locations.filter(({ holders, index }) => holders === undefined && isUndeclared(index));
   }
 
-  #differs(editions: MachineEditions, store: KvStore, { address, state, entries }: Visited): boolean {
+  #differs(indexVersions: MachineIndexVersions, store: KvStore, { address, state, entries }: Visited): boolean {
     const code = this.#code;
     const builds = new IndexBuilds(store, this.#machine);
-    const places = this.#placesIn(editions).filter((place) => builds.isRight(place, vshardOfKey(address.key)));
-    if (places.length === 0 || state.head.id === 0 || state.current.version > code.version) return false;
+    const locations = this.#locationsIn(indexVersions).filter((location) =>
+      builds.isRight(location, vshardOfKey(address.key)),
+    );
+    if (locations.length === 0 || state.head.id === 0 || state.current.version > code.version) return false;
     const values = code.indexValuesOf(code.version, state);
-    return places.some((place) => resultOf(values, place.index) !== storedResultOf(entries, place));
+    return locations.some((location) => resultOf(values, location.index) !== storedResultOf(entries, location));
   }
 }

@@ -23,7 +23,7 @@ import { heldByImport, isHeld } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
-import type { Place } from '../outbox/outbox-keeper.js';
+import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { workOrderOf } from '../outbox/work-orders.js';
@@ -198,7 +198,7 @@ export class Proposer {
 
   /** Runs the first of some messages. Resolves once that is applied. @param beforeLog Ends right before the proposal */
   deliver(
-    { group, store, address }: Place,
+    { group, store, address }: StoredInstance,
     messages: readonly Message[],
     beforeLog: () => Steps,
   ): Promise<MessagesRun> {
@@ -214,7 +214,7 @@ export class Proposer {
   }
 
   /** Changes the mailbox of an instance without its code. A full quota does not hold that up. */
-  edit<T>({ group, store, address }: Place, edit: (outbox: ProposedOutbox) => T): Promise<T> {
+  edit<T>({ group, store, address }: StoredInstance, edit: (outbox: ProposedOutbox) => T): Promise<T> {
     const outboxOf = this.#outboxOf;
     return this.#entries.change(group, store, address, function* (pipeline) {
       const outbox = outboxOf(pipeline);

@@ -8,7 +8,7 @@ import type {
   LoggedCall,
   MachinesReport,
   QueryRequest,
-  RewritingRoom,
+  RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -70,8 +70,8 @@ export class Level3Handler implements CallHandler {
     return this.next?.followed.isInUse === true;
   }
 
-  async dropOverwritten(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined> {
-    return await this.next?.dropOverwritten(group, room, signal);
+  async dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
+    return await this.next?.dropOverwritten(group, budget, signal);
   }
 
   awaitsLevel(): boolean {

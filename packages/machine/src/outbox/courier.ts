@@ -26,7 +26,7 @@ import {
   OFFER_MESSAGES,
   OFFER_WITH_DETAILS,
 } from './mail-requests.js';
-import { type Pause, type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { type Pause, type StoredInstance, type Turn, valueAt } from './outbox-keeper.js';
 import { KEY_BYTES } from './outgoing.js';
 import type { StoredItem } from './proposed-outbox.js';
 import { decodeReceipt, encodeReceipt, type Receipt } from './receipt-format.js';
@@ -136,7 +136,7 @@ export class Courier {
   async #examine(
     group: number,
     { to, from, messages: offered, isFull = false }: Offer,
-  ): Promise<{ term: number; place: Place; receipts: Receipt[]; messages: Message[] }> {
+  ): Promise<{ term: number; place: StoredInstance; receipts: Receipt[]; messages: Message[] }> {
     const { node, router } = this.#parts;
     const term = router.ledTerm(group);
     await node.readIndex(group);

@@ -11,7 +11,7 @@ import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { addressOf } from '../instance/instance-address.js';
 import { knowsDetails } from './effect-requests.js';
-import type { Place } from './outbox-keeper.js';
+import type { StoredInstance } from './outbox-keeper.js';
 import { FAILURE, FAILURE_WITH_DETAILS } from './receipt-format.js';
 
 /** A request for the instance whose head has this key. */
@@ -123,7 +123,7 @@ export class MailRouter {
   }
 
   /** @throws {FlotillaError} GroupNotFound, or WrongOwner if a split has taken the instance */
-  placeOf(group: number, key: Uint8Array): Place {
+  placeOf(group: number, key: Uint8Array): StoredInstance {
     const operation = { kind: 'query', key, body: key } as const;
     return { group, store: storeFor(this.#parts.groups, group, { keyspace: 0, operation }), address: addressOf(key) };
   }

@@ -22,19 +22,19 @@ const RECEIPTS_MS = 2_000;
 const HELD: Pause = { reason: HELD_REASON, ms: 3_600_000 };
 
 /** An instance, on the leader of its group. */
-export interface Place {
+export interface StoredInstance {
   readonly group: number;
   readonly store: KvStore;
   readonly address: InstanceAddress;
 }
 
 /** The committed value of one of the instance's keys. */
-export function valueAt({ store, address }: Place, suffix: string): Uint8Array | undefined {
+export function valueAt({ store, address }: StoredInstance, suffix: string): Uint8Array | undefined {
   return store.latest(keyWithSuffix(address.stored, suffix))?.value;
 }
 
 /** The work on a lane. */
-export interface Turn extends Place {
+export interface Turn extends StoredInstance {
   readonly lane: Lane;
   /** Aborts when this member stops leading the instance, or the lane has no keys left. */
   readonly signal: AbortSignal;

@@ -8,7 +8,7 @@ import type { CheckedClock } from '../replica/checked-clock.js';
 import { type AttemptEnd, attemptOf, interrupted, NO_RUNNER, withOutcome } from './effect-item.js';
 import { type AttemptReport, RECORD_ATTEMPT } from './effect-requests.js';
 import type { MailRouter } from './mail-requests.js';
-import { type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { type StoredInstance, type Turn, valueAt } from './outbox-keeper.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 import type { Ending, FailedItem, ProposedOutbox, StoredItem } from './proposed-outbox.js';
 
@@ -92,7 +92,7 @@ export class Recorder {
     return [];
   }
 
-  #edit<T>(place: Place, edit: (outbox: ProposedOutbox) => T): Promise<T> {
+  #edit<T>(place: StoredInstance, edit: (outbox: ProposedOutbox) => T): Promise<T> {
     return this.#parts.proposerFor(place.group).edit(place, edit);
   }
 }

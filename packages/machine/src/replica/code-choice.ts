@@ -83,7 +83,7 @@ function commandsIn(code: Code, version: number): readonly string[] | undefined 
   return code[version - 1];
 }
 
-/** Whether both can be editions of one machine. */
+/** Whether both can be releases of one machine. */
 function isRelated(ownCode: Code, otherCode: Code): boolean {
   const shared = ownCode.findIndex((own, at) => own.length > 0 && (otherCode[at]?.length ?? 0) > 0);
   return shared < 0 || ownCode[shared]?.some((name) => otherCode[shared]?.includes(name)) === true;

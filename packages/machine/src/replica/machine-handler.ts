@@ -3,14 +3,14 @@ import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import type { CallRequest, MachinesReport, QueryRequest, RewritingRoom } from '@flotilla/kv/internal/endpoint';
+import type { CallRequest, MachinesReport, QueryRequest, RewriteBudget } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/internal';
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
-import { IndexEditions } from '../indexes/index-editions.js';
+import { IndexVersions } from '../indexes/index-versions.js';
 import { IndexFailurePrinter } from '../indexes/index-failure.js';
 import { type Indexes, indexesOf } from '../indexes/indexes.js';
 import { InstanceWalks } from '../indexes/instance-walks.js';
@@ -120,7 +120,7 @@ export class MachineHandler {
       lists: new EntryLists(member),
       indexFailures: new IndexFailurePrinter(),
     };
-    const parts = { ...shared, editions: new IndexEditions(shared) };
+    const parts = { ...shared, indexVersions: new IndexVersions(shared) };
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
@@ -217,11 +217,11 @@ export class MachineHandler {
   }
 
   /** See `CallHandler.dropOverwritten`. */
-  async dropOverwritten(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined> {
+  async dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
     const { groups, runtime } = this.#member;
     const store = groups.machine(group)?.store;
     const proposer = (): Proposer => this.#proposerFor(group);
-    return store && (await dropOverwritten({ jobs: this.#jobs, runtime, group, store, proposer, room, signal }));
+    return store && (await dropOverwritten({ jobs: this.#jobs, runtime, group, store, proposer, budget, signal }));
   }
 
   awaitsLevel(): boolean {

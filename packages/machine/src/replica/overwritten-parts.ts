@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { importStampOf } from '@flotilla/kv/internal';
-import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
+import type { RewriteBudget } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { keyspacePrefix } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -31,13 +31,13 @@ interface Erasing {
   readonly group: number;
   readonly store: KvStore;
   readonly proposer: () => Proposer;
-  readonly room: RewritingRoom;
+  readonly budget: RewriteBudget;
   readonly signal: AbortSignal;
 }
 
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
-  const { jobs, runtime, group, store, proposer, room, signal } = erasing;
+  const { jobs, runtime, group, store, proposer, budget, signal } = erasing;
   const { patched, withLeftovers, damaged, receipts, workOfRemoved } = await new Promise<DeletedDataSurvey>(
     (resolve, reject) => {
       function* walk(): Steps {
@@ -67,8 +67,8 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
       missed.set(key, error.message);
     }
   };
-  for (const { keys, bytes } of stepsOf(patched, room.stepBytes)) {
-    const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
+  for (const { keys, bytes } of stepsOf(patched, budget.stepBytes)) {
+    const hadRoom = await budget.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
   for (const key of withLeftovers) if (missed.get(key) !== UNFINISHED_IMPORT) await attempt('dropLeftovers', key);

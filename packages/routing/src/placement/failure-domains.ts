@@ -56,7 +56,7 @@ const NOT_A_PLACE =
   /^(app|arch|class|cpu|disk|env|environment|gpu|memory|name|os|owner|release|role|size|ssd|storage|team|tier|.*type|version)$/;
 
 /** The values of a node's labels, by level. */
-type Place = Map<string, string>;
+type LabelValues = Map<string, string>;
 
 /**
  * The failure domains that the labels of the nodes describe, widest first. The order of a node's labels does not
@@ -68,7 +68,7 @@ export function failureDomains(labels: ReadonlyMap<number, readonly string[]>): 
   const completed = [...places].map(([node, place]) => ({ node, place: withWiderLevels(place, places) }));
   return names.map((name) => {
     const path = [...names.filter((wider) => RANKS.has(wider) && rankOf(wider) < rankOf(name)), name];
-    const domainOf = (place: Place): string =>
+    const domainOf = (place: LabelValues): string =>
       path.flatMap((level) => (place.has(level) ? `${level}=${place.get(level)}` : [])).join(',');
     const labelled = completed.filter(({ place }) => place.has(name));
     return { name, domains: new Map(labelled.map(({ node, place }) => [node, domainOf(place)])) };
@@ -103,8 +103,8 @@ function hasMajority({ voters, liveVoters = voters }: GroupVoters, lost: readonl
   return liveVoters.filter((voter) => !lost.includes(voter)).length * 2 > voters.length;
 }
 
-function placeOf(labels: readonly string[]): Place {
-  const place: Place = new Map();
+function placeOf(labels: readonly string[]): LabelValues {
+  const place: LabelValues = new Map();
   for (const label of labels.toSorted()) {
     const at = label.indexOf('=');
     const key = label.slice(label.lastIndexOf('/', at) + 1, at).toLowerCase();
@@ -116,7 +116,7 @@ function placeOf(labels: readonly string[]): Place {
 }
 
 /** Widest first. A custom name with two values cannot protect a quorum, so it counts only if no other name can. */
-function levelNames(places: readonly Place[]): string[] {
+function levelNames(places: readonly LabelValues[]): string[] {
   const names = [...new Set(places.flatMap((place) => [...place.keys()]))].toSorted();
   const counts = new Map(names.map((name) => [name, new Set(places.map((place) => place.get(name) ?? place)).size]));
   const countOf = (name: string): number => counts.get(name) ?? 0;
@@ -127,7 +127,7 @@ function levelNames(places: readonly Place[]): string[] {
 }
 
 /** A node that names only its zone is in the region of the other nodes of that zone, if they agree on one. */
-function withWiderLevels(place: Place, places: ReadonlyMap<number, Place>): Place {
+function withWiderLevels(place: LabelValues, places: ReadonlyMap<number, LabelValues>): LabelValues {
   const known = [...place].filter(([name]) => RANKS.has(name));
   const completed = new Map(place);
   for (const [name, rank] of RANKS) {

@@ -180,7 +180,7 @@ export class WatchedMachine implements Surroundings {
   readonly hasReceiver: Surroundings['hasReceiver'];
   readonly standIns: Effects;
   /** The machine and its edited forms. Their functions take one argument: the whole `DrawnCall`. */
-  readonly editions: readonly AnyMachine[];
+  readonly variants: readonly AnyMachine[];
   /** The initial state, encoded. */
   readonly initial: Uint8Array;
   /** A run whose values cannot be stored has the error in its place. */
@@ -210,7 +210,7 @@ export class WatchedMachine implements Surroundings {
     const effects = Object.fromEntries(effectNamesOf([original]).map((each) => [each, attempting(this)]));
     this.initial = encodeValue(withSeededOutside(FIXED_OUTSIDE, original.initial));
     const queries = allAs(original.queries, () => (state, call) => runQuery(original, state, call as DrawnCall));
-    this.editions = [original.commands, ...edits].map((commands) =>
+    this.variants = [original.commands, ...edits].map((commands) =>
       defineMachine({
         initial: () => decodeValue(this.initial) as object,
         commands: allAs(commands, (command) => recording({ ...original, commands }, command, this)),

@@ -57,6 +57,6 @@ export function bankSubject(): Subject {
       OPENING_BALANCE * BUSY_INSTANCES.length,
   };
   const watched = new WatchedMachine(account, [], { effects: account.effects });
-  const deploys = new BrokenDeploys(watched.editions[0] as AnyMachine);
+  const deploys = new BrokenDeploys(watched.variants[0] as AnyMachine);
   return machineSubject({ machines: [{ watched, keys: BUSY_INSTANCES, calls, invariants }], atRest }, { deploys });
 }

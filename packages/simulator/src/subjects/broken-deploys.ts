@@ -10,11 +10,11 @@ const DEPLOY_MS = 6_000;
 
 /**
  * Deploys broken code and takes it back. A member gets the current deploy whenever a fault restarts it. No broken
- * edition can run a command, so the model stays as it is, and all timers must still run afterwards.
+ * variant can run a command, so the model stays as it is, and all timers must still run afterwards.
  */
 export class BrokenDeploys {
-  readonly #editions: readonly AnyMachine[];
-  /** The members whose process has a broken edition. */
+  readonly #variants: readonly AnyMachine[];
+  /** The members whose process has a broken variant. */
   readonly #affected = new Set<string>();
   #current: (() => AnyMachine | undefined) | undefined;
 
@@ -24,7 +24,7 @@ export class BrokenDeploys {
       throw Object.assign(new Error('this deploy is broken'), { name: BROKEN, stack: '' });
     };
     const { initial, commands, queries } = machine as Machine<object, Commands<object>, Queries<object>>;
-    this.#editions = [
+    this.#variants = [
       // A new instance fails too, or it would be stored in a version that is taken back.
       defineMachine({ previous: machine, migrate: fail, initial: () => (isDefined ? fail() : {}), commands, queries }),
       defineMachine({ initial, commands: {}, queries }),
@@ -33,17 +33,17 @@ export class BrokenDeploys {
   }
 
   begin({ director }: SimulatedCluster, prng: Prng): void {
-    const deploys = [undefined, ...this.#editions];
+    const deploys = [undefined, ...this.#variants];
     const first = prng.integer(0, deploys.length);
     this.#current = () => deploys[(first + Math.floor(director.now() / DEPLOY_MS)) % deploys.length];
   }
 
   /** The code for a process that starts now; undefined if the current deploy is sound. */
-  editionFor(node: string): AnyMachine | undefined {
-    const edition = this.#current?.();
-    if (edition === undefined) this.#affected.delete(node);
+  variantFor(node: string): AnyMachine | undefined {
+    const variant = this.#current?.();
+    if (variant === undefined) this.#affected.delete(node);
     else this.#affected.add(node);
-    return edition;
+    return variant;
   }
 
   /** From now on, processes start with sound code. */

@@ -32,8 +32,8 @@ interface SubjectOptions {
 
 /** The key-value server with typed machines, and clients that call their instances. */
 export function machineSubject(test: ApplicationTest, options: SubjectOptions = {}): Subject {
-  const editionOf = ({ editions }: WatchedMachine, { node, runtime }: ApplicationLife): AnyMachine =>
-    options.deploys?.editionFor(node) ?? (editions[Math.floor(runtime.random() * editions.length)] as AnyMachine);
+  const indexVersionOf = ({ variants }: WatchedMachine, { node, runtime }: ApplicationLife): AnyMachine =>
+    options.deploys?.variantFor(node) ?? (variants[Math.floor(runtime.random() * variants.length)] as AnyMachine);
   // The oracle checks the timers that throw, and the simulator itself fails effects.
   const quiet = { onTimerFailed: () => undefined, printsFailures: false };
   return {
@@ -41,7 +41,7 @@ export function machineSubject(test: ApplicationTest, options: SubjectOptions = 
     raisesLevelAtOnce: true,
     application: {
       open(life) {
-        const machines = new Map(test.machines.map(({ watched }) => [watched.name, editionOf(watched, life)]));
+        const machines = new Map(test.machines.map(({ watched }) => [watched.name, indexVersionOf(watched, life)]));
         return kvApplicationWith((client) => storesOfMachines(machines, { ...quiet, client }).groups).open(life);
       },
     },
@@ -125,8 +125,8 @@ class MachineWorkload implements Workload {
     const connectTimeoutMs = PROBE_TIMEOUT_MS;
     const client = await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs, attemptTimeoutMs });
     this.#clients.push(client);
-    const instancesFor = ({ name: machine, editions }: WatchedMachine): Instances<AnyMachine> => {
-      const code = editions[0] as AnyMachine;
+    const instancesFor = ({ name: machine, variants }: WatchedMachine): Instances<AnyMachine> => {
+      const code = variants[0] as AnyMachine;
       if (this.#access !== undefined) return this.#access(code, client);
       // Every other client calls without the machine's code.
       return this.#clients.length % 2 === 0 ? client.machine(machine) : instancesOf(code, client, undefined, machine);

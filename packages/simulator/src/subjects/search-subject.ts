@@ -24,14 +24,14 @@ const INDEXES = ['byCustomer', 'added'];
 
 /** Orders with indexes, which clients change and search while deploys add, break, change and remove an index. */
 export function searchSubject(counts: SearchCounts = { answered: 0, refused: 0, followed: 0 }): Subject {
-  const editions = DEPLOYS.map(machineWith);
+  const variants = DEPLOYS.map(machineWith);
   const deploy = { current: (): number => 0 };
   return {
     ...kvSubject,
     raisesLevelAtOnce: true,
     application: {
       open(life) {
-        const machines = machinesByName({ machines: { default: editions[deploy.current()], post: POST } });
+        const machines = machinesByName({ machines: { default: variants[deploy.current()], post: POST } });
         return kvApplicationWith(() => storesOfMachines(machines).groups).open(life);
       },
     },

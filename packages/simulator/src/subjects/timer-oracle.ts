@@ -6,7 +6,7 @@ import { callText, type DrawnCall, type Key } from '../machines/call-outcome.js'
 import type { MachineModel } from '../machines/machine-model.js';
 import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.js';
 
-interface Place {
+interface TimerContext {
   readonly model: MachineModel;
   readonly watched: WatchedMachine;
   readonly key: Key;
@@ -15,7 +15,7 @@ interface Place {
 }
 
 /** @throws {InvariantViolation} */
-export function applyTimerEntry(place: Place, entry: ChangeEntry): void {
+export function applyTimerEntry(place: TimerContext, entry: ChangeEntry): void {
   const { model, watched, key, clockMs } = place;
   // The instance is gone, and the entry deletes the timers that its removal has left.
   if (entry.baseId === 0) return;
@@ -53,7 +53,7 @@ function checkFailed({ runsOfTimers }: WatchedMachine, call: DrawnCall): void {
 }
 
 /** Such an entry keeps no receipts, and nobody sees the states between its runs. */
-function applyRemoval({ model, watched, key, clockMs }: Place, ids: readonly string[]): void {
+function applyRemoval({ model, watched, key, clockMs }: TimerContext, ids: readonly string[]): void {
   const removes = (run: Run | Error): boolean => !(run instanceof Error) && run.removesInstance;
   const isExplained = model
     .timersOf(key)

@@ -85,6 +85,6 @@ export function warehouseSubject(access?: Access): Subject {
     },
   };
   const watched = new WatchedMachine(warehouse, [edited]);
-  const deploys = new BrokenDeploys(watched.editions[0] as AnyMachine);
+  const deploys = new BrokenDeploys(watched.variants[0] as AnyMachine);
   return machineSubject({ machines: [{ watched, keys: BUSY_INSTANCES, calls, invariants }] }, { access, deploys });
 }

@@ -9,7 +9,7 @@ import { ScratchConnection } from './scratch-connection.js';
 
 /**
  * Tries whether this SQLite and this file system keep uncommitted data out of a tenant's file. SQLite does not promise
- * that. Returns false if the disk has no room for the test.
+ * that. Returns false if the disk has no space for the test.
  *
  * @throws {FlotillaError} InvalidConfig
  */

@@ -65,10 +65,10 @@ function* freePages(read: ReadPage): Generator<UsedStart, void, undefined> {
 
 /** The last page of a chain, if the chain is new. All its pages are written then. */
 function endOf({ firstPage, bytes }: OverflowChain, usable: number, file: ChangedFile, read: ReadPage): UsedStart[] {
-  const room = usable - POINTER_BYTES;
-  for (let [page, left] = [firstPage, bytes]; placeIn(file.written, page) !== undefined; left -= room) {
+  const space = usable - POINTER_BYTES;
+  for (let [page, left] = [firstPage, bytes]; placeIn(file.written, page) !== undefined; left -= space) {
     const next = read(page).getUint32(0);
-    if (left <= room) return left < room && next === 0 ? [[page, POINTER_BYTES + left]] : [];
+    if (left <= space) return left < space && next === 0 ? [[page, POINTER_BYTES + left]] : [];
     page = next;
   }
   return [];

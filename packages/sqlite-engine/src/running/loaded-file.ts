@@ -10,7 +10,7 @@ import {
   type LoadOrder,
   type MigrationOrder,
   NO_FILE,
-  noRoom,
+  noSpace,
   PAGE_BYTES,
   type VacuumOrder,
 } from '@flotilla/tenants/internal';
@@ -84,7 +84,7 @@ function rebuilt(source: DiskFile, target: string, checks: SourceChecks): Change
     };
   } catch (error) {
     file?.[Symbol.dispose]();
-    throw isFlotillaError(error, 'StorageFull') ? noRoom('disk', 0, 0) : error;
+    throw isFlotillaError(error, 'StorageFull') ? noSpace('disk', 0, 0) : error;
   } finally {
     removeFile(target);
   }
@@ -115,7 +115,7 @@ function prepareUpload(path: string, prepare: (connection: PlainConnection) => v
     prepare(connection);
   } catch (error) {
     const cause = isFlotillaError(error) ? error.cause : undefined;
-    if (resultCodeOf(cause) === SQLITE_FULL) throw noRoom('disk', 0, 0);
+    if (resultCodeOf(cause) === SQLITE_FULL) throw noSpace('disk', 0, 0);
     // SQLITE_ERROR, as for a collation or a function that this runtime lacks.
     throw isDamage(cause) || resultCodeOf(cause) === 1 ? unusable((cause as Error).message) : error;
   } finally {

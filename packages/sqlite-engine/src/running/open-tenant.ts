@@ -42,9 +42,9 @@ const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
 
 type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record' | 'needsCopy'>;
 
-/** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
+/** A tenant that a leader has open. Its connection shows the content that `version` names, whatever the file has. */
 export class OpenTenant implements Disposable {
-  stamp: number;
+  version: number;
   #shape: FileShape;
   readonly #tenant: Tenant;
   readonly #scratch: ScratchConnection;
@@ -61,7 +61,7 @@ export class OpenTenant implements Disposable {
   constructor({ key, paths, record, needsCopy }: Tenant, link: string, pagesMax: number, nowMs: number) {
     this.#checkedAt = nowMs;
     this.#tenant = { key, paths, record, needsCopy };
-    this.stamp = record?.stamp ?? 0;
+    this.version = record?.version ?? 0;
     this.#shape = record ?? NO_FILE;
     if (record !== undefined) this.#checkFile();
     this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
@@ -108,7 +108,7 @@ export class OpenTenant implements Disposable {
 
   get isSpent(): boolean {
     const hasFailed = this.connection.failure !== undefined;
-    return hasFailed || this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
+    return hasFailed || this.version === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
   }
 
   /**
@@ -147,9 +147,9 @@ export class OpenTenant implements Disposable {
     return changed;
   }
 
-  adopt(stamp: number, shape: FileShape): void {
+  adopt(version: number, shape: FileShape): void {
     this.#mustReopen ||= this.#shape.pages > SMALL_PAGES_MAX && shape.pages <= SMALL_PAGES_MAX;
-    this.stamp = stamp;
+    this.version = version;
     this.#shape = shape;
   }
 
@@ -161,7 +161,7 @@ export class OpenTenant implements Disposable {
   checkBeforeRun(nowMs: number): void {
     this.#hasCache = true;
     if (this.#tenant.needsCopy === true) return;
-    if (this.stamp === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
+    if (this.version === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
     this.#checkFile();
     this.#checkedAt = nowMs;
   }

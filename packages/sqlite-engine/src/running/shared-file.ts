@@ -71,7 +71,9 @@ export class SharedFile implements Disposable {
   #pagesMax = 0;
   #dataVersion: bigint | undefined;
   #mayHaveCounters = true;
-  /** A statement that has not ended. It keeps the lock on the file during a run, which saves each statement taking it. */
+  /**
+   * A statement that has not ended. It keeps the lock on the file during a run, which saves each statement taking it.
+   */
   #reading: Generator<unknown[], void, undefined> | undefined;
 
   /** @param path A free one on the disk of the tenants @throws {FlotillaError} StorageFailed, StorageFull */

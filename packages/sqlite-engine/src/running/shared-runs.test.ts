@@ -33,14 +33,14 @@ function tenantsIn(folder: string, isShared: boolean) {
   const records = new Map<string, RunOrder['record']>();
   const disk = nodeDisk(folder, () => Promise.resolve());
   const fileOf = (key: string): string => `${folder}/${key}-${isShared}.sqlite`;
-  let stamp = 0;
+  let version = 0;
   function call(key: string, kind: RunOrder['kind'], statements: string[]): unknown {
     const [record, paths] = [records.get(key), { folder, file: fileOf(key), checksums: `${fileOf(key)}.sums` }];
     const limit = { pages: 10_000, quota: 'tenant', pagesAfterDelete: 10_000 } as const;
     const requests = [{ caller: undefined, calls: [callOf('runAll', [statements])] }];
     // A migration needs a connection of its own. Another schema keeps one refusal from sparing the later calls.
     const mustMigrate = record === undefined || !isShared;
-    const order = { kind, key, paths, record, mustMigrate, stamp: ++stamp, limit, requests };
+    const order = { kind, key, paths, record, mustMigrate, version: ++version, limit, requests };
     using run = engine.run({ ...order, growthPagesMax: 10_000, recursionMs: Infinity });
     const chunks = run.first === undefined ? [] : [run.first];
     while (chunks.length > 0 && chunks.at(-1)!.after === undefined) chunks.push(run.nextChunk());
@@ -49,7 +49,7 @@ function tenantsIn(folder: string, isShared: boolean) {
       const keptPages = at === 0 ? (record?.pages ?? 0) : after!.pages;
       writePages(disk, paths, { keptPages, pages: after!.pages, changes }, (_, isRight) => expect(isRight).toBe(true));
     }
-    if (after !== undefined) records.set(key, { ...after, stamp, migrations: 1, schema: stamp, changedAtMs: 0 });
+    if (after !== undefined) records.set(key, { ...after, version, migrations: 1, schema: version, changedAtMs: 0 });
     if (!isShared) engine.release('');
     try {
       return settle(run.outcomes[0]![0]!);

@@ -73,7 +73,7 @@ export class SharedRuns {
       return { ...run, [Symbol.dispose]: () => file[Symbol.dispose]() };
     } catch (error) {
       this.close();
-      // On its own connection, a query needs no room on the disk.
+      // On its own connection, a query needs no space on the disk.
       if (error === NEEDS_OWN_CONNECTION || isFlotillaError(error, 'StorageFull')) return undefined;
       throw error;
     }

@@ -1,16 +1,16 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { noRoom, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
+import { noSpace, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
 import { resultCodeOf } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
 
 export const SQLITE_FULL = 13;
 
-/** Whether a connection has failed at its `max_page_count`, or because the disk has no room for its WAL. */
+/** Whether a connection has failed at its `max_page_count`, or because the disk has no space for its WAL. */
 export function isFull(failure: FlotillaError): boolean {
   return resultCodeOf(failure.cause) === SQLITE_FULL;
 }
 
-/** The size at which SQLite itself ends a statement. Rebuilding a table needs room for a second one. */
+/** The size at which SQLite itself ends a statement. Rebuilding a table needs space for a second one. */
 export function hardPagesMax(pages: number, pagesMax: number): number {
   return Math.max(pages, pagesMax) + pagesMax + 256;
 }
@@ -23,5 +23,5 @@ export function pagesNearLimit(connection: PlainConnection, limit: SizeLimit): n
 }
 
 export function aboveLimit(pages: number, limit: SizeLimit): FlotillaError {
-  return noRoom(limit.quota, pages * PAGE_BYTES, limit.pages * PAGE_BYTES);
+  return noSpace(limit.quota, pages * PAGE_BYTES, limit.pages * PAGE_BYTES);
 }

@@ -40,7 +40,7 @@ async function newEngine() {
     paths: { folder: folder.path, file: `${folder.path}/a.sqlite`, checksums: '' },
     record: undefined,
     mustMigrate: true,
-    stamp: 1,
+    version: 1,
     limit: { pages: 1_000, quota: 'tenant', pagesAfterDelete: 1_000 },
     growthPagesMax: 1_000,
     recursionMs: 20,
@@ -65,7 +65,7 @@ test('a query cannot make a value that is far larger than its tenant', async () 
   expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ errcode: 18 }));
 });
 
-test('after a write that found no room, the calls before it run again on a new connection', async () => {
+test('after a write that found no space, the calls before it run again on a new connection', async () => {
   const { engine, orderOf } = await newEngine();
   const small: [string, string] = ['run', 'INSERT INTO t VALUES (1)'];
   const large: [string, string] = ['ignoreError', 'INSERT INTO t VALUES (zeroblob(4000000))'];

@@ -31,7 +31,7 @@ export interface EngineSettings {
 
 /** The caches of the open tenants take at most 64 MiB together. */
 const WEIGHT_MAX = 16_384;
-/** Their WALs take at most this many bytes of the disk for each page that a run may add, which is a quarter. */
+/** The WALs of open tenants may fill a twelfth of the free disk: a quarter of each page that one command may add. */
 const WAL_BYTES_PER_PAGE = 1_024;
 /** During a deploy, calls need the schemas of this many releases. */
 const EMPTY_MAX = 2;
@@ -108,7 +108,7 @@ export class TenantEngine {
 
   #runOnFile(batch: Batch): EngineRun {
     const { order } = batch;
-    const { kind, key, record, mustMigrate, stamp } = order;
+    const { kind, key, record, mustMigrate, version } = order;
     const path = connectionNameOf(order);
     this.#diskBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
     const shared = this.#open.has(path) ? undefined : this.#shared.run(batch, this.openMax);
@@ -140,7 +140,7 @@ export class TenantEngine {
         throw error;
       }
       const encoded = (after: FileShape | undefined): void => {
-        if (after !== undefined) tenant.adopt(stamp, after);
+        if (after !== undefined) tenant.adopt(version, after);
         isSettled = true;
       };
       const run = runOf(changed, encoded);
@@ -186,10 +186,10 @@ export class TenantEngine {
     return this.#open.has(connectionNameOf(order));
   }
 
-  /** A connection whose last change was not applied, or that has missed one, has another stamp. */
+  /** A connection whose last change was not applied, or that has missed one, has another version. */
   #take(order: RunOrder): OpenTenant {
     const known = this.#open.take(connectionNameOf(order));
-    if (known !== undefined && known.stamp === order.record?.stamp) return known;
+    if (known !== undefined && known.version === order.record?.version) return known;
     known?.[Symbol.dispose]();
     this.#shrinkTo(this.openMax - 1);
     return new OpenTenant(order, this.#newPath(), this.#settings.pagesMax, this.#runtime.now());

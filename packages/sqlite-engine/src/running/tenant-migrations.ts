@@ -57,7 +57,7 @@ export class TenantMigrations {
         const reason =
           connection.failure === undefined
             ? (cause as Error).message
-            : 'it needs more room than the disk or twice tenantBytesMax';
+            : 'it needs more space than the disk or twice tenantBytesMax';
         throw invalidConfig(label, `failed for ${subject}, and was rolled back: ${reason}`, { cause });
       }
     }

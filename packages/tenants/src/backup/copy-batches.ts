@@ -4,8 +4,8 @@ import { STEP_PAGES } from '../healing/file-reading.js';
 const BATCH_MAX = 8;
 
 /**
- * Groups the keys of tenants that a backup copies together, in their order. A tenant of several steps is copied alone,
- * since it holds a place on its member until its last step.
+ * Groups the tenants that a backup copies together, in their order. A member serves 64 copies at once. A tenant above
+ * 512 KiB occupies one slot until it is copied, so a backup takes those one at a time.
  */
 export function* batchesOfCopies(
   tenants: readonly { readonly key: string; readonly pages: number }[],

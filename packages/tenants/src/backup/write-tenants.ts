@@ -22,13 +22,13 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
     const copies = batch.map((key) => blocksOf(group, key));
     try {
       const firsts = await Promise.all(copies.map((copy) => copy.next()));
-      for (const [place, first] of firsts.entries()) {
+      for (const [address, first] of firsts.entries()) {
         if (first.done === true) continue;
         yield first.value;
-        yield* copies[place] ?? [];
+        yield* copies[address] ?? [];
       }
     } finally {
-      // A tenant may have grown, and its copy then holds a place while it waits for its turn.
+      // A tenant may have grown, and its copy then occupies a slot while it waits for its turn.
       await Promise.all(copies.map((copy) => copy.return()));
     }
   }

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { Place } from '../leader/jobs.js';
+import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import type { Deploys } from './deploys.js';
@@ -12,8 +12,8 @@ const PAUSE = { perAttempt: 10, leastMs: 1_000 };
 /** A failure is forgotten once no member has had its release for this long, which is longer than a restart (ms). */
 const UNUSED_MS = 600_000;
 
-/** The stamp of a tenant, or 0, and the schema that it should get. */
-type Attempt = Pick<SavedFailure, 'stamp' | 'schema'>;
+/** The version of a tenant, or 0, and the schema that it should get. */
+type Attempt = Pick<SavedFailure, 'version' | 'schema'>;
 
 interface Failure extends SavedFailure {
   readonly group: number;
@@ -37,7 +37,7 @@ export class FailedMigrations {
   }
 
   /** @param begunAt When the attempt began */
-  note({ group, key }: Place, attempt: Attempt, error: FlotillaError, begunAt: number): void {
+  note({ group, key }: TenantAddress, attempt: Attempt, error: FlotillaError, begunAt: number): void {
     const now = this.#member.runtime.now();
     const recent = { error, retryAt: now + Math.max(PAUSE.leastMs, PAUSE.perAttempt * (now - begunAt)) };
     this.#failures.delete(key);
@@ -48,8 +48,8 @@ export class FailedMigrations {
 
   /** @throws {FlotillaError} the error of the last attempt, unless another is due */
   checkDue(key: string, attempt: Attempt): void {
-    const { stamp, schema, recent } = this.#failures.get(key) ?? {};
-    if (recent === undefined || stamp !== attempt.stamp || schema !== attempt.schema) return;
+    const { version, schema, recent } = this.#failures.get(key) ?? {};
+    if (recent === undefined || version !== attempt.version || schema !== attempt.schema) return;
     if (this.#member.runtime.now() < recent.retryAt) throw recent.error;
   }
 
@@ -79,12 +79,12 @@ export class FailedMigrations {
     }
   }
 
-  #stateOf({ group, key, stamp, schema }: Failure): 'failing' | 'over' | 'unknown' {
+  #stateOf({ group, key, version, schema }: Failure): 'failing' | 'over' | 'unknown' {
     const replica = this.#member.replicas.find(group);
     if (replica === undefined) return 'unknown';
     const record = replica.directory.get(key);
     // After a start, the log may not have brought the tenant back yet.
-    if (record === undefined && stamp !== 0) return replica.isExact ? 'over' : 'unknown';
+    if (record === undefined && version !== 0) return replica.isCaughtUp ? 'over' : 'unknown';
     const wanted = this.#deploys.listInUse(schema);
     if (wanted === undefined) return 'unknown';
     // An older release may write to the tenant meanwhile, which need not mend it.

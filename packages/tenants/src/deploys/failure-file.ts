@@ -6,14 +6,14 @@ import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
 /** A tenant for which a migration has failed. */
 export interface SavedFailure {
   readonly key: string;
-  readonly stamp: number;
+  readonly version: number;
   readonly schema: number;
   readonly message: string;
 }
 
 const FAILURES: Codec<readonly SavedFailure[]> = versioned(
   1,
-  list(struct<SavedFailure>({ key: utf8(), stamp: varint, schema: varint, message: utf8() })),
+  list(struct<SavedFailure>({ key: utf8(), version: varint, schema: varint, message: utf8() })),
 );
 
 /** @param folder That of a replica */

@@ -23,7 +23,7 @@ const TRIAL_MS = 15_000;
 const NO_CALLS = {
   kind: 'queries',
   mustMigrate: true,
-  stamp: 1,
+  version: 1,
   limit: { pages: Infinity, quota: 'tenant', pagesAfterDelete: Infinity },
   recursionMs: Infinity,
   requests: [],

@@ -5,8 +5,8 @@ import { shown, toFlotillaError } from '@flotilla/errors/internal';
 import { decodeReply, isReturned, settle } from '@flotilla/machine-format/internal';
 import { decodeAnswer } from '@flotilla/protocol';
 import { tenantName } from '../format/tenant-errors.js';
-import type { Place } from '../leader/jobs.js';
-import type { Lanes } from '../leader/lanes.js';
+import type { TenantAddress } from '../leader/jobs.js';
+import type { TenantQueues } from '../leader/tenant-queues.js';
 import type { TenantRuns } from '../leader/tenant-runs.js';
 import type { TenantMember } from '../tenant-member.js';
 import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
@@ -14,16 +14,16 @@ import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
 /** Purges the full-text indexes of all tenants of a led group, one at a time. Resolves to why words may be left. */
 export async function eraseFullText(
   { node, replicas }: TenantMember,
-  { lanes, runs }: { readonly lanes: Lanes; readonly runs: TenantRuns },
+  { queues, runs }: { readonly queues: TenantQueues; readonly runs: TenantRuns },
   group: number,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { directory } = await replicas.exact(node, group, signal);
+  const { directory } = await replicas.caughtUp(node, group, signal);
   const missed = [];
   for (const [key] of directory.all()) {
     signal.throwIfAborted();
     runs.checkLeads(group);
-    const reason = await purge(lanes, { group, key });
+    const reason = await purge(queues, { group, key });
     if (reason !== undefined) missed.push(`${tenantName(key)}: ${reason}`);
   }
   return (
@@ -33,9 +33,9 @@ export async function eraseFullText(
 }
 
 /** Rejects if the leader could not take a call, and resolves to the reason if the tenant has refused it. */
-async function purge(lanes: Lanes, place: Place): Promise<string | undefined> {
+async function purge(queues: TenantQueues, address: TenantAddress): Promise<string | undefined> {
   const found = await new Promise<Uint8Array | undefined>((answer, fail) =>
-    lanes.read(place, {
+    queues.read(address, {
       caller: undefined,
       calls: [HAS_FULL_TEXT],
       needsNoSchema: true,
@@ -46,7 +46,7 @@ async function purge(lanes: Lanes, place: Place): Promise<string | undefined> {
   );
   if (isReturned(found as Uint8Array) && settle(found as Uint8Array) === false) return undefined;
   const purged = await new Promise<Uint8Array>((answer, fail) =>
-    lanes.write(place, {
+    queues.write(address, {
       request: { session: undefined, answer, fail },
       task: { kind: 'calls', caller: undefined, calls: [PURGE_FULL_TEXT] },
     }),

@@ -19,7 +19,7 @@ const CHECKSUM_AS_BYTES = new Uint8Array(CHECKSUM.buffer);
 
 /**
  * Writes changes into a tenant's files, without a sync. They may hold any mixture of later changes: once those are
- * repeated too, they are exact. Until then, `checked` may hear that a page is not.
+ * repeated too, they are right. Until then, `checked` may hear that a page is not.
  */
 export function writePages(
   disk: TenantDisk,

@@ -13,7 +13,7 @@ export interface CopyQuestion {
   readonly key: string;
   /** Random, and the same for all steps. */
   readonly id: string;
-  /** From 0. Undefined gives the copy up, so that it frees its place on the member. */
+  /** From 0. Undefined gives the copy up, so that it frees its slot on the member. */
   readonly step: number | undefined;
 }
 

@@ -17,17 +17,17 @@ import { encodeFrames, FrameReader, type SnapshotFrame } from './snapshot-frames
 import { decodeEntry, encodeEntry, type TenantEntry } from './tenant-entry.js';
 import { encodeRecord } from './tenant-record.js';
 
-const record = { stamp: 300, pages: 2, sum: 7, migrations: 1, schema: 9, changedAtMs: 1_000 };
+const record = { version: 300, pages: 2, sum: 7, migrations: 1, schema: 9, changedAtMs: 1_000 };
 const [key, changes] = ['é', Uint8Array.of(1, 2)];
-const largeChanges = [{ key, stamp: 5, ends: [9], progress: { keptPages: 1, done: 0 } }];
+const largeChanges = [{ key, version: 5, ends: [9], progress: { keptPages: 1, done: 0 } }];
 const ENTRIES: TenantEntry[] = [
   { kind: 'confirm', key, base: 1 },
   { kind: 'change', key, base: 1, record, keptPages: 1, changes },
   { kind: 'remove', key, base: 1 },
-  { kind: 'stage', key, stamp: 5, chunk: 0, changes },
+  { kind: 'stage', key, version: 5, chunk: 0, changes },
   { kind: 'commit', key, base: 1, record, keptPages: 1, chunks: 3 },
   { kind: 'finish', key },
-  { kind: 'drop', key, stamp: 5 },
+  { kind: 'drop', key, version: 5 },
 ];
 
 function pageChange(): Uint8Array {
@@ -45,7 +45,7 @@ const FRAMES: SnapshotFrame[] = [
   { kind: 'tenant', key },
   { kind: 'piece', page: 1, bytes: changes },
   { kind: 'tenantEnd', pages: 1 },
-  { kind: 'staged', stamp: 5, offset: 0, bytes: changes },
+  { kind: 'staged', version: 5, offset: 0, bytes: changes },
 ];
 const sparse = { page: 1, bytes: concat([new Uint8Array(32), changes]) };
 const FRAMES_OF_LEVEL_9: SnapshotFrame[] = [{ kind: 'partial' }, { kind: 'packedPiece', ...sparse }];

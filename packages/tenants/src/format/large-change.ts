@@ -3,7 +3,7 @@ import { type Codec, list, optional, struct, utf8, varint } from '@flotilla/byte
 /** A change that is too large for one entry. Its chunks lie in a file, each behind its checksum. */
 export interface LargeChange {
   readonly key: string;
-  readonly stamp: number;
+  readonly version: number;
   /** Where each chunk ends in that file. */
   readonly ends: readonly number[];
   /** Undefined until it is committed. `done` counts the chunks that its tenant has. */
@@ -12,7 +12,7 @@ export interface LargeChange {
 
 export const LARGE_CHANGE: Codec<LargeChange> = struct<LargeChange>({
   key: utf8(),
-  stamp: varint,
+  version: varint,
   ends: list(varint),
   progress: optional(struct({ keptPages: varint, done: varint })),
 });

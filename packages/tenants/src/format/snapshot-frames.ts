@@ -15,7 +15,7 @@ export type SnapshotFrame =
   | { readonly kind: 'packedPiece'; readonly page: number; readonly bytes: Uint8Array }
   | { readonly kind: 'tenantEnd'; readonly pages: number }
   /** A part of the file of a large change. */
-  | { readonly kind: 'staged'; readonly stamp: number; readonly offset: number; readonly bytes: Uint8Array }
+  | { readonly kind: 'staged'; readonly version: number; readonly offset: number; readonly bytes: Uint8Array }
   /** The last frame. A snapshot of the store follows it. */
   | { readonly kind: 'end'; readonly largeChanges: readonly LargeChange[] };
 
@@ -28,7 +28,7 @@ const FRAME: Codec<SnapshotFrame> = union('frame of a snapshot', {
   tenant: [0, { key: utf8() }],
   piece: [1, { page: varint, bytes: rest }],
   tenantEnd: [2, { pages: varint }],
-  staged: [3, { stamp: varint, offset: varint, bytes: rest }],
+  staged: [3, { version: varint, offset: varint, bytes: rest }],
   end: [4, { largeChanges: list(LARGE_CHANGE) }],
   packedPiece: [5, { page: varint, bytes: withoutZeroRuns(FRAME_BYTES_MAX) }],
   partial: [6, {}],

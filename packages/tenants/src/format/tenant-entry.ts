@@ -6,7 +6,7 @@ import { RECORD, type TenantRecord } from './tenant-record.js';
 /** The first byte. A store would take it for the version of a command, and stop. */
 const FORMAT = 0xf1;
 
-/** What an entry was computed from: the stamp of the tenant's record, or 0. It applies only if that still holds. */
+/** What an entry was computed from: the version of the tenant's record, or 0. It applies only if that still holds. */
 interface Based {
   readonly key: string;
   readonly base: number;
@@ -24,11 +24,11 @@ export type TenantEntry =
   | ({ readonly kind: 'confirm' } & Based)
   | ({ readonly kind: 'change'; readonly changes: Uint8Array } & Change)
   | ({ readonly kind: 'remove' } & Based)
-  /** One chunk of a large change, which is named by the stamp that it will give its tenant. */
+  /** One chunk of a large change, which is named by the version that it will give its tenant. */
   | {
       readonly kind: 'stage';
       readonly key: string;
-      readonly stamp: number;
+      readonly version: number;
       readonly chunk: number;
       readonly changes: Uint8Array;
     }
@@ -37,7 +37,7 @@ export type TenantEntry =
   /** Writes the next chunk into an unfinished tenant. */
   | { readonly kind: 'finish'; readonly key: string }
   /** Gives up a change that is not committed. */
-  | { readonly kind: 'drop'; readonly key: string; readonly stamp: number };
+  | { readonly kind: 'drop'; readonly key: string; readonly version: number };
 
 const key = utf8();
 const BASED = { key, base: varint };
@@ -51,10 +51,10 @@ const ENTRY: Codec<TenantEntry> = prefixed(
     confirm: [0, BASED],
     change: [1, { ...CHANGE, changes: rest }],
     remove: [2, BASED],
-    stage: [3, { key, stamp: varint, chunk: varint, changes: rest }],
+    stage: [3, { key, version: varint, chunk: varint, changes: rest }],
     commit: [4, { ...CHANGE, chunks: varint }],
     finish: [5, { key }],
-    drop: [6, { key, stamp: varint }],
+    drop: [6, { key, version: varint }],
   }),
 );
 

@@ -13,10 +13,10 @@ export function damagedTenant(key: string, path: string, reason: string): Flotil
 }
 
 /** @param used With `limit`, in bytes */
-export function noRoom(quota: 'tenant' | 'disk', used: number, limit: number): FlotillaError<'QuotaExceeded'> {
+export function noSpace(quota: 'tenant' | 'disk', used: number, limit: number): FlotillaError<'QuotaExceeded'> {
   const message =
     quota === 'tenant'
       ? `the tenant would take ${used} bytes, and tenantBytesMax is ${limit}; nothing was changed. Delete rows, or raise that limit`
-      : 'the disk of a member with this tenant has no room for this; nothing was changed. Delete rows in small steps, remove tenants, or add members';
+      : 'the disk of a member with this tenant has no space for this; nothing was changed. Delete rows in small steps, remove tenants, or add members';
   return new FlotillaError('QuotaExceeded', { message, details: { quota, used, limit } });
 }

@@ -25,7 +25,7 @@ export const RECORDS_PREFIX: string = keyspacePrefix(0) + instancesPrefix(DEFAUL
 /** What all replicas know of a tenant. */
 export interface TenantRecord {
   /** A random number that names this content of the file. It is never 0, which stands for a missing tenant. */
-  readonly stamp: number;
+  readonly version: number;
   readonly pages: number;
   /** See `termOfSum`. */
   readonly sum: number;
@@ -41,7 +41,7 @@ export const RECORD: Codec<TenantRecord> = prefixed(
   TENANT_HEAD_FORMAT,
   'unknown format',
   struct<TenantRecord>({
-    stamp: varint,
+    version: varint,
     pages: varint,
     sum: u32,
     migrations: varint,

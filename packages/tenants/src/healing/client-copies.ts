@@ -50,7 +50,7 @@ export class ClientCopies {
     // Without a leader, nothing can be mended. The copy itself shows whether a doubt is founded.
     const canMend = node.groupStatus(group).leader !== undefined;
     if (canMend && question.step === 0 && replica.files.isDoubted(question.key))
-      await this.#mending.mend(await replicas.exact(node, group, signal), question.key);
+      await this.#mending.mend(await replicas.caughtUp(node, group, signal), question.key);
     try {
       return this.#source.answer(replica, question);
     } catch (error) {

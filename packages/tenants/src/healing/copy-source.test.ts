@@ -21,7 +21,7 @@ function fullSource() {
   return { world, copies, replica, ask };
 }
 
-test('a copy keeps its place while its caller pauses, and frees it when that gives up', async () => {
+test('a copy keeps its slot while its caller pauses, and frees it when that gives up', async () => {
   const { world, copies, replica, ask } = fullSource();
   await world.advance(50_000);
   copies.forgetIdle();
@@ -31,7 +31,7 @@ test('a copy keeps its place while its caller pauses, and frees it when that giv
   expect(replica.watches).toBe(64);
 });
 
-test('a member without a free place still serves a copy of one step', () => {
+test('a member without a free slot still serves a copy of one step', () => {
   const { ask } = fullSource();
   expect(ask(64, 0, 'other')).toBe('missing');
   expect(() => ask(64, 0, 'large')).toThrow(expect.objectContaining({ code: 'Overloaded' }));

@@ -35,7 +35,7 @@ export class CopySource {
     const known = this.#copies.get(id);
     if (known?.key === key && known.last?.step === step) return known.last.answer;
     if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };
-    if (known === undefined && this.#copies.size >= COPIES_MAX && needsPlace(replica, key))
+    if (known === undefined && this.#copies.size >= COPIES_MAX && needsSlot(replica, key))
       throw overloaded('copies of tenants', COPIES_MAX);
     const copy = known ?? {
       key,
@@ -68,6 +68,6 @@ export class CopySource {
 }
 
 /** Whether a copy would outlast its first step. */
-function needsPlace({ large, directory }: TenantReplica, key: string): boolean {
+function needsSlot({ large, directory }: TenantReplica, key: string): boolean {
   return large.isUnfinished(key) || (directory.get(key)?.pages ?? 0) > STEP_PAGES;
 }

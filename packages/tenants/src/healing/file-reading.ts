@@ -16,7 +16,8 @@ const PAGE = new Uint8Array(PAGE_BYTES);
 
 /**
  * Reads the file of a tenant in steps, as of its first step. A page that is about to change before its turn is read
- * first, so no writer can outrun it. The result is checked against the tenant's record, and so needs no exact replica.
+ * first, so no writer can outrun it. The result is checked against the tenant's record, and so needs no replica that
+ * has caught up.
  */
 export class FileReading implements Disposable {
   readonly #replica: TenantReplica;

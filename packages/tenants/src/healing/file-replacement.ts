@@ -27,7 +27,7 @@ export const COPY_TENANT: RequestKind<CopyQuestion, CopyStep> = {
 const KEPT_BYTES_MAX = 64 * 1_048_576;
 const STEP_TIMEOUT_MS = 30_000;
 
-/** The writes since the copy began. Undefined stands for a removal, or for one that there was no room for. */
+/** The writes since the copy began. Undefined stands for a removal, or for one that there was no space for. */
 type Writes = (AppliedWrite | undefined)[];
 
 /**
@@ -104,11 +104,11 @@ function putInPlace(
   { paths, copied, writes }: { paths: TenantPaths; copied: TenantRecord | undefined; writes: Writes },
 ): void {
   const { files, directory, large } = replica;
-  invariant(replica.isOpen && replica.isExact, 'a file is replaced only where no replay is still to change it');
+  invariant(replica.isOpen && replica.isCaughtUp, 'a file is replaced only where no replay is still to change it');
   const present = directory.get(key);
   if (copied === undefined || present === undefined || large.isUnfinished(key)) throw changedTooMuch();
   const first =
-    copied.stamp === present.stamp ? writes.length : writes.findIndex((each) => each?.base === copied.stamp);
+    copied.version === present.version ? writes.length : writes.findIndex((each) => each?.base === copied.version);
   if (first < 0) throw changedTooMuch();
   for (const write of writes.slice(first)) {
     if (write?.base === undefined) throw changedTooMuch();

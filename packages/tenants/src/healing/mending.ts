@@ -65,7 +65,7 @@ export class Mending {
   async #mendAll(): Promise<void> {
     const { node, replicas, signal } = this.#member;
     const mendIn = async (group: number): Promise<void> => {
-      const replica = await replicas.exact(node, group, signal);
+      const replica = await replicas.caughtUp(node, group, signal);
       for (const key of replica.files.doubted) await Promise.allSettled([this.mend(replica, key)]);
     };
     for (const { group, files } of replicas.all())
@@ -73,8 +73,8 @@ export class Mending {
   }
 
   /**
-   * Resolves once an exact replica no longer doubts a file. Rejects with StorageCorrupt if no member that answers has a
-   * good copy.
+   * Resolves once a replica that has caught up no longer doubts a file. Rejects with StorageCorrupt if no member that
+   * answers has a good copy.
    */
   async mend(replica: TenantReplica, key: string): Promise<void> {
     if (!replica.files.isDoubted(key)) return;
@@ -106,7 +106,8 @@ export class Mending {
   }
 
   /**
-   * Reads a file of an exact replica whole. Resolves to its damage, and the replica then doubts it; or to undefined.
+   * Reads a file of a replica that has caught up whole. Resolves to its damage, and the replica then doubts it; or to
+   * undefined.
    *
    * @param pace Called between its steps, with the bytes of the last one
    */
@@ -115,7 +116,7 @@ export class Mending {
     key: string,
     pace: (bytes: number) => Promise<void>,
   ): Promise<Damage | undefined> {
-    invariant(replica.isExact, 'only on an exact replica does a wrong checksum mean damage');
+    invariant(replica.isCaughtUp, 'only on a replica that has caught up does a wrong checksum mean damage');
     try {
       while (!(await this.#readWhole(replica, key, pace))) this.#member.signal.throwIfAborted();
     } catch (error) {

@@ -12,7 +12,7 @@ export interface PrivateCopy extends Disposable {
 }
 
 /**
- * Copies the file of an exact replica as it is now, while commands go on.
+ * Copies the file of a replica that has caught up as it is now, while commands go on.
  *
  * @param name No other copy may have it
  * @param pause Called between the steps

@@ -7,7 +7,7 @@ test('a pass doubts a file that cannot be opened, and goes on', async () => {
   const world = new VirtualWorld();
   const directory = { all: () => ['a', 'b'].map((key) => [key, { pages: 1 }]) };
   const replica = { group: 1, directory, files: { doubt: vi.fn<(key: string) => void>() } };
-  const replicas = { all: () => [replica], find: () => replica, exact: async () => replica };
+  const replicas = { all: () => [replica], find: () => replica, caughtUp: async () => replica };
   const checked: string[] = [];
   const check = async (_replica: unknown, key: string): Promise<void> => {
     checked.push(key);

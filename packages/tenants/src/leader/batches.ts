@@ -7,9 +7,10 @@ import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
 import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
-import type { Place, ReadJob, WriteJob } from './jobs.js';
+import type { TenantAddress, ReadJob, WriteJob } from './jobs.js';
+import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import type { CallsOfRequest, MigrationOrder } from './runner.js';
-import { changedMeanwhile, type Ran, type TenantRuns, type Visit } from './tenant-runs.js';
+import type { Ran, TenantRuns } from './tenant-runs.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
 const REFUSALS: readonly ErrorCode[] = [
@@ -25,19 +26,19 @@ type Unended = () => readonly WriteJob[];
 /** Answers some of the queries, and resolves to the others. Rejects with the error for all. */
 export async function runQueries(
   runs: TenantRuns,
-  place: Place,
+  address: TenantAddress,
   jobs: readonly ReadJob[],
 ): Promise<readonly ReadJob[]> {
-  let visit = await runs.visit(place, false, givenFor(jobs));
-  if (visit.record !== undefined && jobs.every(({ needsNoSchema }) => needsNoSchema))
-    visit = { ...visit, wanted: { schema: visit.record.schema, migrations: [] } };
+  let tenant = await runs.prepare(address, false, givenFor(jobs));
+  if (tenant.record !== undefined && jobs.every(({ needsNoSchema }) => needsNoSchema))
+    tenant = { ...tenant, wanted: { schema: tenant.record.schema, migrations: [] } };
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let outcomes: Ran['outcomes'] = [];
   try {
-    if (runs.isOutdated(visit)) await runs.migrate(visit);
+    if (runs.isOutdated(tenant)) await runs.migrate(tenant);
     else if (queries.length > 0) {
-      using ran = await runs.query(visit, queries);
-      if (!runs.isUnchanged(visit)) throw changedMeanwhile();
+      using ran = await runs.query(tenant, queries);
+      if (!isUnchanged(tenant)) throw changedMeanwhile();
       ({ outcomes } = ran);
     }
   } catch (error) {
@@ -59,12 +60,12 @@ export async function runQueries(
 export async function runWrites(
   runs: TenantRuns,
   replicas: Replicas,
-  place: Place,
+  address: TenantAddress,
   jobs: readonly WriteJob[],
   unended: Unended,
 ): Promise<readonly WriteJob[]> {
-  const visit = await runs.visit(place, true, givenFor(jobs));
-  const { fresh, repeats } = answerKnown(replicas, place.group, jobs);
+  const tenant = await runs.prepare(address, true, givenFor(jobs));
+  const { fresh, repeats } = answerKnown(replicas, address.group, jobs);
   if (fresh.length === 0) return repeats;
   const log = async (ran: Ran): Promise<readonly WriteJob[]> => {
     const results = ran.outcomes.map(resultOf);
@@ -77,27 +78,27 @@ export async function runWrites(
     return [...fresh.slice(results.length), ...repeats];
   };
   try {
-    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(visit)) {
-      await runs.migrate(visit);
+    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(tenant)) {
+      await runs.migrate(tenant);
       return [...fresh, ...repeats];
     }
-    return await runAndLog(runs, visit, fresh, { log, unended });
+    return await runAndLog(runs, tenant, fresh, { log, unended });
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
-    return await log(entryAlone(runs, visit, 'confirm', [[refusalOf(error)]]));
+    return await log(entryAlone(runs, tenant, 'confirm', [[refusalOf(error)]]));
   }
 }
 
-/** If the change of several calls has no room, the first one runs again alone. It may be a delete. */
+/** If the change of several calls has no space, the first one runs again alone. It may be a delete. */
 async function runAndLog<T>(
   runs: TenantRuns,
-  visit: Visit,
+  tenant: PreparedTenant,
   jobs: readonly WriteJob[],
   { log, unended }: { readonly log: (ran: Ran) => Promise<T>; readonly unended: Unended },
 ): Promise<T> {
   let callsRun = 0;
   try {
-    using ran = await runTasks(runs, visit, jobs, unended);
+    using ran = await runTasks(runs, tenant, jobs, unended);
     callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
     return await log(ran);
   } catch (error) {
@@ -106,23 +107,28 @@ async function runAndLog<T>(
   const first = jobs[0] as WriteJob;
   const { caller, calls } = first.task as CallsOfRequest;
   using alone = await runs.command(
-    visit,
+    tenant,
     [{ ...first, task: { kind: 'calls', caller, calls: calls.slice(0, 1) } }],
     unended,
   );
   return await log(alone);
 }
 
-async function runTasks(runs: TenantRuns, visit: Visit, jobs: readonly WriteJob[], unended: Unended): Promise<Ran> {
+async function runTasks(
+  runs: TenantRuns,
+  tenant: PreparedTenant,
+  jobs: readonly WriteJob[],
+  unended: Unended,
+): Promise<Ran> {
   const { task } = jobs[0] as WriteJob;
-  if (task.kind === 'calls') return await runs.command(visit, jobs, unended);
+  if (task.kind === 'calls') return await runs.command(tenant, jobs, unended);
   if (task.kind === 'replace') {
     const { path, baseline } = task;
-    return { ...(await runs.load(visit, { path, baseline })), outcomes: [[returned(true)]] };
+    return { ...(await runs.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
   }
-  const exists = visit.record !== undefined;
-  if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(visit)), outcomes: [[returned(true)]] };
-  return entryAlone(runs, visit, exists ? 'remove' : 'confirm', [[returned(exists)]]);
+  const exists = tenant.record !== undefined;
+  if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(tenant)), outcomes: [[returned(true)]] };
+  return entryAlone(runs, tenant, exists ? 'remove' : 'confirm', [[returned(exists)]]);
 }
 
 /** The most migrations that any of the jobs needs. */
@@ -136,13 +142,13 @@ export function givenFor(jobs: readonly Pick<MigrationOrder, 'given'>[]): Migrat
 
 function entryAlone(
   { proposer }: TenantRuns,
-  { group, key, record }: Visit,
+  { group, key, record }: PreparedTenant,
   kind: 'confirm' | 'remove',
   outcomes: Ran['outcomes'],
 ): Ran {
   return {
     outcomes,
-    log: (requests) => proposer.propose(group, { kind, key, base: record?.stamp ?? 0 }, requests),
+    log: (requests) => proposer.propose(group, { kind, key, base: record?.version ?? 0 }, requests),
     [Symbol.dispose]: () => undefined,
   };
 }

@@ -11,8 +11,8 @@ import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import { GroupCommit } from './group-commit.js';
-import type { MemberRoom } from './member-room.js';
-import { RoomReservation } from './room-reservation.js';
+import type { FreeSpace } from './free-space.js';
+import { SpaceReservation } from './space-reservation.js';
 import type { Run } from './runner.js';
 
 /** So many chunks of a large change are finished at a time. Other tenants wait behind them. */
@@ -28,18 +28,18 @@ const BUSY_PAUSE_MS = 50;
 export interface PlannedChange {
   readonly group: number;
   readonly key: string;
-  readonly stamp: number;
+  readonly version: number;
   readonly with: (after: FileShape) => Change;
 }
 
 /** Logs the entries of tenants. Its errors say whether the requests that an entry holds may be applied. */
 export class ChangeProposer {
   readonly #member: TenantMember;
-  readonly #room: MemberRoom;
+  readonly #space: FreeSpace;
   readonly #groupCommit: GroupCommit;
 
-  constructor(member: TenantMember, room: MemberRoom) {
-    this.#room = room;
+  constructor(member: TenantMember, space: FreeSpace) {
+    this.#space = space;
     this.#member = member;
     this.#groupCommit = new GroupCommit(member.runtime);
   }
@@ -51,13 +51,13 @@ export class ChangeProposer {
 
   /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */
   async commit(change: PlannedChange, first: Chunk, run: Run, requests: readonly SessionCommand[]): Promise<boolean> {
-    this.#room.logged(first.changes.length);
+    this.#space.logged(first.changes.length);
     if (first.after !== undefined) {
       const entry: TenantEntry = { kind: 'change', ...change.with(first.after), changes: first.changes };
       return await this.#groupCommit.join(change.group, () => this.propose(change.group, entry, requests));
     }
-    using room = new RoomReservation(this.#room, change.group, run.writtenPages * PAGE_BYTES);
-    const { chunks, after } = await this.#stage(change, first, run, room).catch((error: unknown) => {
+    using space = new SpaceReservation(this.#space, change.group, run.writtenPages * PAGE_BYTES);
+    const { chunks, after } = await this.#stage(change, first, run, space).catch((error: unknown) => {
       throw withOutcome(toFlotillaError(error), 'definite');
     });
     return await this.propose(change.group, { kind: 'commit', ...change.with(after), chunks }, requests);
@@ -73,25 +73,25 @@ export class ChangeProposer {
   }
 
   async #stage(
-    { group, key, stamp }: PlannedChange,
+    { group, key, version }: PlannedChange,
     first: Chunk,
     run: Run,
-    room: RoomReservation,
+    space: SpaceReservation,
   ): Promise<{ chunks: number; after: FileShape }> {
-    await room.take(this.#member);
+    await space.take(this.#member);
     const indexes: number[] = [];
     let stagedBytes = 0;
     for (let [chunk, next] = [0, first]; ; chunk++) {
       const { changes, after } = next;
       // The next chunk is computed while this one is on its way.
-      const staging = this.#submit(group, { kind: 'stage', key, stamp, chunk, changes }, []);
+      const staging = this.#submit(group, { kind: 'stage', key, version, chunk, changes }, []);
       const computing = after === undefined ? run.nextChunk() : Promise.resolve(next);
       await Promise.allSettled([staging, computing]);
       const index = await staging;
       next = await computing;
       if (index === undefined) throw notReady('another leader has taken over a large change');
       stagedBytes += changes.length;
-      if ((chunk + 1) % CHUNKS_PER_MEASURING === 0) await room.confirm(stagedBytes);
+      if ((chunk + 1) % CHUNKS_PER_MEASURING === 0) await space.confirm(stagedBytes);
       if (after !== undefined) return { chunks: chunk + 1, after };
       if (indexes.push(index) > LAG.chunks) await this.#awaitFollowers(group, indexes.shift() as number);
     }

@@ -1,7 +1,7 @@
 // Most of the cost of an entry is that of its round: the messages, the write of the log and the turn of the group. When
 // calls are spread over many tenants, their changes become ready one by one, and each would get a round of its own.
-// So a busy group collects them and submits them together (DeWitt et al. 1984, section 5.2). They stay separate entries,
-// which apply or fail alone.
+// So a busy group collects them and submits them together (DeWitt et al. 1984, section 5.2). They stay separate
+// entries, which apply or fail alone.
 import type { Runtime } from '@flotilla/runtime';
 
 /** With two rounds under way, a change waits for half a round trip at most, if they are evenly spaced. */

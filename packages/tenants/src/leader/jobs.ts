@@ -1,4 +1,4 @@
-// What waits in the lane of a tenant.
+// What waits in the queue of a tenant.
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
 import type { CallsOfRequest, LoadOrder, MigrationOrder } from './runner.js';
 
@@ -28,13 +28,13 @@ export interface WriteJob extends Pick<MigrationOrder, 'given'> {
 }
 
 /** Where a tenant lives. */
-export interface Place {
+export interface TenantAddress {
   readonly group: number;
   readonly key: string;
 }
 
 /** A batch that is under way, by its first call. */
-export interface Running extends Place {
+export interface Running extends TenantAddress {
   readonly name: string;
   readonly since: number;
 }

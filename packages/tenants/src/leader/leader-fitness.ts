@@ -3,8 +3,8 @@ import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf }
 import type { Deploys } from '../deploys/deploys.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { leads, type TenantMember } from '../tenant-member.js';
-import type { Lanes } from './lanes.js';
-import type { MemberRoom } from './member-room.js';
+import type { TenantQueues } from './tenant-queues.js';
+import type { FreeSpace } from './free-space.js';
 
 interface Declined {
   readonly member: number;
@@ -24,23 +24,23 @@ const LONG_RUN_MS = 1_000;
 const DECLINED_MS = 5_000;
 
 /**
- * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, if it has lost
+ * Keeps groups on the leaders that can serve them. A member cannot if its disk has no space for a WAL, if it has lost
  * all its threads, or if its release is on trial or was refused.
  */
 export class LeaderFitness {
   readonly #member: TenantMember;
-  readonly #lanes: Lanes;
-  readonly #room: MemberRoom;
+  readonly #queues: TenantQueues;
+  readonly #space: FreeSpace;
   readonly #deploys: Deploys;
   readonly #declined = new Map<number, Declined & { readonly until: number }>();
   /** Since when this member declines each group. */
   #unfitSince: ReadonlyMap<number, number> = new Map();
 
-  constructor(member: TenantMember, lanes: Lanes, room: MemberRoom, deploys: Deploys) {
+  constructor(member: TenantMember, queues: TenantQueues, space: FreeSpace, deploys: Deploys) {
     this.#deploys = deploys;
     this.#member = member;
-    this.#lanes = lanes;
-    this.#room = room;
+    this.#queues = queues;
+    this.#space = space;
     (servicesOf(member.node) as MemberServices).serveRequests(DECLINE, async (declined) => {
       this.#declined.set(declined.member, { ...declined, until: member.runtime.now() + DECLINED_MS });
       this.#noteUnfitLeaders();
@@ -52,12 +52,12 @@ export class LeaderFitness {
   check(): void {
     const { runtime, replicas, runner } = this.#member;
     const now = runtime.now();
-    const long = this.#lanes.runningSince(now - LONG_RUN_MS);
+    const long = this.#queues.runningSince(now - LONG_RUN_MS);
     const all = replicas.all();
     for (const replica of all) replica.hasLongRun = long.some(({ group }) => group === replica.group);
     this.#noteUnfitLeaders();
     const isOnTrial = this.#deploys.state.kind === 'trying' || this.#deploys.state.kind === 'refused';
-    const unfit = this.#room.isExhausted || runner.isDead === true || isOnTrial ? all : [];
+    const unfit = this.#space.isExhausted || runner.isDead === true || isOnTrial ? all : [];
     this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
     // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
     const awaited = long.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));

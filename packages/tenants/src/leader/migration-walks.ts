@@ -5,7 +5,7 @@ import { delay, turn } from '@flotilla/runtime';
 import type { Deploys } from '../deploys/deploys.js';
 import type { MigrationList } from '../deploys/release.js';
 import type { TenantMember } from '../tenant-member.js';
-import type { Lanes } from './lanes.js';
+import type { TenantQueues } from './tenant-queues.js';
 import type { TenantRuns } from './tenant-runs.js';
 
 /** How long a leader waits for the end of a walk before it reports the progress (ms). */
@@ -17,7 +17,7 @@ const TENANTS_AT_ONCE = 4;
 const CHECKS_PER_TURN = 256;
 
 interface WalkParts {
-  readonly lanes: Lanes;
+  readonly queues: TenantQueues;
   readonly runs: TenantRuns;
   readonly deploys: Deploys;
 }
@@ -80,7 +80,7 @@ export class MigrationWalks {
 
   async #walk(group: number, progress: Progress): Promise<void> {
     const { runtime, node, replicas, signal } = this.#member;
-    const replica = await replicas.exact(node, group, signal);
+    const replica = await replicas.caughtUp(node, group, signal);
     const wanted = this.#parts.deploys.newest;
     for (const [key, record] of replica.directory.all()) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
@@ -101,7 +101,7 @@ export class MigrationWalks {
   /** Resolves to the refusal, if there is one. */
   #migrate(group: number, key: string, given: MigrationList): Promise<Uint8Array | undefined> {
     return new Promise((answer, fail) =>
-      this.#parts.lanes.read(
+      this.#parts.queues.read(
         { group, key },
         { caller: undefined, calls: [], given, isWanted: () => true, answer, fail },
       ),

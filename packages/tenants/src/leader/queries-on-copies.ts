@@ -8,9 +8,10 @@ import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { type PrivateCopy, privateCopyOf } from '../healing/private-copy.js';
 import type { TenantMember } from '../tenant-member.js';
 import { givenFor } from './batches.js';
-import type { Place, ReadJob, Running } from './jobs.js';
-import type { Lanes } from './lanes.js';
-import type { TenantRuns, Visit } from './tenant-runs.js';
+import type { TenantAddress, ReadJob, Running } from './jobs.js';
+import type { TenantQueues } from './tenant-queues.js';
+import type { PreparedTenant } from './prepared-tenant.js';
+import type { TenantRuns } from './tenant-runs.js';
 
 /** A query of unknown speed gets a copy of a tenant of up to 256 MiB, which takes about a second. */
 const UNKNOWN_PAGES_MAX = 65_536;
@@ -20,7 +21,7 @@ const WAITING_MAX = 1_024;
 const BATCH_MAX = 32;
 
 /** The calls of one query to one tenant. Those that wait share the next copy. */
-interface Queue extends Place {
+interface Queue extends TenantAddress {
   readonly name: string;
   /** The queues of one line take turns. A small tenant has its own, since its copy costs next to nothing. */
   readonly line: string;
@@ -29,39 +30,39 @@ interface Queue extends Place {
   since: number | undefined;
 }
 
-/** Runs stale queries, and those that have lately not ended, beside the lanes of their tenants. */
+/** Runs stale queries, and those that have lately not ended, beside the queues of their tenants. */
 export class QueriesOnCopies {
   readonly #member: TenantMember;
   readonly #runs: TenantRuns;
-  readonly #lanes: Lanes;
+  readonly #queues: TenantQueues;
   /** By line, and then by tenant in the order of their turns. */
-  readonly #queues = new Map<string, Map<string, Queue>>();
+  readonly #lines = new Map<string, Map<string, Queue>>();
   #copiedBytes = 0;
   #copies = 0;
 
-  constructor(member: TenantMember, runs: TenantRuns, lanes: Lanes) {
+  constructor(member: TenantMember, runs: TenantRuns, queues: TenantQueues) {
     this.#member = member;
     this.#runs = runs;
-    this.#lanes = lanes;
+    this.#queues = queues;
   }
 
-  /** Takes a query, or gives it to the lane of its tenant. @throws {FlotillaError} Overloaded */
-  read(place: Place, job: ReadJob, isStale: boolean): void {
+  /** Takes a query, or gives it to the queue of its tenant. @throws {FlotillaError} Overloaded */
+  read(address: TenantAddress, job: ReadJob, isStale: boolean): void {
     const call = job.calls[0] as Call;
     const { name } = call;
-    if (!this.#needsCopy(place, call, isStale)) return this.#lanes.read(place, job);
-    const line = this.#pagesOf(place) <= SMALL_PAGES_MAX ? `${name} ${place.key}` : name;
-    const queues = this.#queues.get(line) ?? new Map<string, Queue>();
-    const queue = queues.get(place.key) ?? { ...place, name, line, jobs: [], since: undefined };
+    if (!this.#needsCopy(address, call, isStale)) return this.#queues.read(address, job);
+    const line = this.#pagesOf(address) <= SMALL_PAGES_MAX ? `${name} ${address.key}` : name;
+    const queues = this.#lines.get(line) ?? new Map<string, Queue>();
+    const queue = queues.get(address.key) ?? { ...address, name, line, jobs: [], since: undefined };
     if (queue.jobs.length >= WAITING_MAX) throw overloaded('requests that wait for one tenant', WAITING_MAX);
-    this.#queues.set(line, queues.set(place.key, queue));
+    this.#lines.set(line, queues.set(address.key, queue));
     queue.jobs.push(job);
     this.#startNext(queues);
   }
 
   /** Those whose copies were begun before that time. */
   runningSince(time: number): Running[] {
-    return [...this.#queues.values()]
+    return [...this.#lines.values()]
       .flatMap((queues) => [...queues.values()])
       .flatMap(({ group, key, name, since }) =>
         since !== undefined && since < time ? [{ group, key, name, since }] : [],
@@ -69,18 +70,18 @@ export class QueriesOnCopies {
   }
 
   /** On the event loop, nothing else happens during a query anyway. */
-  #needsCopy(place: Place, call: Call, isStale: boolean): boolean {
-    const [{ queries }, { key }] = [this.#runs, place];
+  #needsCopy(address: TenantAddress, call: Call, isStale: boolean): boolean {
+    const [{ queries }, { key }] = [this.#runs, address];
     if (this.#member.runner.blocks) return false;
     if (queries.wasUnended(key, call)) return true;
     if (!isStale) return false;
-    const pages = this.#pagesOf(place);
+    const pages = this.#pagesOf(address);
     if (pages <= SMALL_PAGES_MAX) return true;
     const speed = queries.speedOf(key, call, pages);
     return speed === undefined ? pages <= UNKNOWN_PAGES_MAX : speed !== 'quick';
   }
 
-  #pagesOf({ group, key }: Place): number {
+  #pagesOf({ group, key }: TenantAddress): number {
     return this.#member.replicas.find(group)?.directory.get(key)?.pages ?? 0;
   }
 
@@ -105,30 +106,30 @@ export class QueriesOnCopies {
     queue.since = undefined;
     queues.delete(queue.key);
     if (queue.jobs.length > 0) queues.set(queue.key, queue);
-    if (queues.size === 0) this.#queues.delete(queue.line);
+    if (queues.size === 0) this.#lines.delete(queue.line);
     this.#startNext(queues);
   }
 
   /** Takes each job out of the list once it is answered or passed on. */
-  async #answer(place: Place, jobs: ReadJob[]): Promise<void> {
-    const visit = await this.#runs.visit(place, false, givenFor(jobs));
+  async #answer(address: TenantAddress, jobs: ReadJob[]): Promise<void> {
+    const tenant = await this.#runs.prepare(address, false, givenFor(jobs));
     if (!jobs.some((job) => job.isWanted())) return;
-    if (await this.#runOnSmall(visit, jobs)) return;
-    const bytes = (visit.record?.pages ?? 0) * PAGE_BYTES;
-    const hasRoom = this.#copiedBytes + bytes <= this.#runs.room.copyBytesMax;
+    if (await this.#runOnSmall(tenant, jobs)) return;
+    const bytes = (tenant.record?.pages ?? 0) * PAGE_BYTES;
+    const hasSpace = this.#copiedBytes + bytes <= this.#runs.space.copyBytesMax;
     this.#copiedBytes += bytes;
     try {
-      using copy = hasRoom && !this.#runs.mustMigrate(visit) ? await this.#copyOf(visit) : undefined;
+      using copy = hasSpace && !this.#runs.mustMigrate(tenant) ? await this.#copyOf(tenant) : undefined;
       if (copy !== undefined)
-        return await this.#runOn(copy, visit, jobs).finally(() => this.#member.runner.release(copy.paths.file));
+        return await this.#runOn(copy, tenant, jobs).finally(() => this.#member.runner.release(copy.paths.file));
     } finally {
       this.#copiedBytes -= bytes;
     }
-    // The lane migrates and mends a tenant, and needs no room.
-    for (; jobs[0] !== undefined; jobs.shift()) this.#lanes.read(place, jobs[0]);
+    // The queue migrates and mends a tenant, and needs no space.
+    for (; jobs[0] !== undefined; jobs.shift()) this.#queues.read(address, jobs[0]);
   }
 
-  async #copyOf({ replica, key }: Visit): Promise<PrivateCopy | undefined> {
+  async #copyOf({ replica, key }: PreparedTenant): Promise<PrivateCopy | undefined> {
     try {
       return await privateCopyOf(replica, key, `query-${this.#copies++}`, () => turn(this.#member.runtime));
     } catch (error) {
@@ -141,11 +142,11 @@ export class QueriesOnCopies {
    * The runner reads a small file whole anyway, so it makes the copy, and keeps it while the tenant is unchanged.
    * Resolves to false if that is not possible, as when an entry came before the runner had read the file.
    */
-  async #runOnSmall(visit: Visit, jobs: ReadJob[]): Promise<boolean> {
-    const { replica, key, record } = visit;
-    if (record === undefined || record.pages > SMALL_PAGES_MAX || this.#runs.mustMigrate(visit)) return false;
+  async #runOnSmall(tenant: PreparedTenant, jobs: ReadJob[]): Promise<boolean> {
+    const { replica, key, record } = tenant;
+    if (record === undefined || record.pages > SMALL_PAGES_MAX || this.#runs.mustMigrate(tenant)) return false;
     try {
-      await this.#runOn({ paths: replica.files.pathsOf(key), record, needsCopy: true }, visit, jobs);
+      await this.#runOn({ paths: replica.files.pathsOf(key), record, needsCopy: true }, tenant, jobs);
       return true;
     } catch (error) {
       if (isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFull')) return false;
@@ -153,11 +154,11 @@ export class QueriesOnCopies {
     }
   }
 
-  async #runOn(file: Parameters<TenantRuns['queryCopy']>[1], visit: Visit, jobs: ReadJob[]): Promise<void> {
+  async #runOn(file: Parameters<TenantRuns['queryCopy']>[1], tenant: PreparedTenant, jobs: ReadJob[]): Promise<void> {
     while (jobs.length > 0) {
       const batch = jobs.splice(0, BATCH_MAX).filter((job) => job.isWanted());
       try {
-        const outcomes = batch.length === 0 ? [] : await this.#runs.queryCopy(visit, file, batch);
+        const outcomes = batch.length === 0 ? [] : await this.#runs.queryCopy(tenant, file, batch);
         for (const [outcome] of outcomes) batch.shift()?.answer(outcome);
       } finally {
         jobs.unshift(...batch);

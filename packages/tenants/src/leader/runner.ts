@@ -55,10 +55,10 @@ export interface RunOrder extends MigrationOrder {
   readonly needsCopy?: boolean | undefined;
   /** Whether it may lack migrations, which then run first. */
   readonly mustMigrate: boolean;
-  /** The stamp that the tenant gets with this run's change. */
-  readonly stamp: number;
+  /** The version that the tenant gets with this run's change. */
+  readonly version: number;
   readonly limit: SizeLimit;
-  /** A statement is ended once it has added more pages than this, since the disk has no room for them. */
+  /** A statement is ended once it has added more pages than this, since the disk has no space for them. */
   readonly growthPagesMax: number;
   /** A call fails with LimitExceeded if one of its recursive statements runs for longer. */
   readonly recursionMs: number;

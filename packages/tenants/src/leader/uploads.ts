@@ -1,7 +1,7 @@
 import { overloaded } from '@flotilla/errors/internal';
-import { noRoom } from '../format/tenant-errors.js';
+import { noSpace } from '../format/tenant-errors.js';
 import type { TenantMember } from '../tenant-member.js';
-import type { MemberRoom } from './member-room.js';
+import type { FreeSpace } from './free-space.js';
 
 const UPLOADS_MAX = 8;
 /** An upload is forgotten if nothing is added to it for this long (ms). */
@@ -13,7 +13,7 @@ interface Upload {
   readonly path: string;
   size: number;
   /** What all uploads may take together, by the free space when this one began. */
-  readonly roomBytes: number;
+  readonly allowedBytes: number;
   /** Infinity while it is being loaded. */
   usedAt: number;
 }
@@ -21,16 +21,16 @@ interface Upload {
 /** The files that callers send to a leader, to replace a tenant. They are not in the log yet. */
 export class Uploads {
   readonly #member: TenantMember;
-  readonly #room: MemberRoom;
+  readonly #space: FreeSpace;
   readonly #folder: string;
   readonly #bytesMax: number;
   readonly #uploads = new Map<string, Upload>();
   #count = 0;
 
   /** @param folder It is emptied at each start */
-  constructor(member: TenantMember, room: MemberRoom, folder: string, tenantBytesMax: number) {
+  constructor(member: TenantMember, space: FreeSpace, folder: string, tenantBytesMax: number) {
     this.#member = member;
-    this.#room = room;
+    this.#space = space;
     this.#folder = folder;
     this.#bytesMax = tenantBytesMax;
   }
@@ -43,15 +43,15 @@ export class Uploads {
     const upload = known ?? {
       path: `${this.#folder}/upload-${this.#count++}`,
       size: 0,
-      roomBytes: this.#room.uploadBytesMax,
+      allowedBytes: this.#space.uploadBytesMax,
       usedAt: 0,
     };
     this.#uploads.set(id, upload);
     try {
       const end = offset + bytes.length;
-      if (end > UPLOAD_BYTES_PER_LIMIT * this.#bytesMax) throw noRoom('tenant', end, this.#bytesMax);
+      if (end > UPLOAD_BYTES_PER_LIMIT * this.#bytesMax) throw noSpace('tenant', end, this.#bytesMax);
       const total = [...this.#uploads.values()].reduce((sum, { size }) => sum + size, end - upload.size);
-      if (total > upload.roomBytes) throw noRoom('disk', total, upload.roomBytes);
+      if (total > upload.allowedBytes) throw noSpace('disk', total, upload.allowedBytes);
       using file = this.#member.disk.create(upload.path);
       file.write(offset, bytes);
       upload.size = Math.max(upload.size, end);
@@ -64,7 +64,7 @@ export class Uploads {
   }
 
   /** The path of a whole upload, which stays until `forget`. */
-  hold(id: string, size: number): string | undefined {
+  take(id: string, size: number): string | undefined {
     const upload = this.#uploads.get(id);
     if (upload?.size !== size) return undefined;
     upload.usedAt = Infinity;

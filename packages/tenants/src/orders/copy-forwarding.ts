@@ -27,7 +27,7 @@ export async function forwardQuestion(
   });
   if (node === own || (node === 0 && !passedOver.includes(own))) return await ask(own);
   if (node === 0) {
-    // Only a question without a step may go to several members, since a step takes a place on each.
+    // Only a question without a step may go to several members, since a step takes a slot on each.
     const asked = question.step === undefined ? others.filter((other) => !passedOver.includes(other)) : [];
     return await Promise.any(asked.map(ask)).catch(() => ({ node: 0, step: FORGOTTEN }));
   }

@@ -8,12 +8,12 @@ import { pathsOf } from '../files/tenant-paths.js';
 import type { Directory } from './directory.js';
 import type { TenantReplica } from './tenant-replica.js';
 
-/** By key, the stamps of the tenants whose files a replica takes to be right. */
-export function trustedStampsOf({ directory, files, large }: TenantReplica): ReadonlyMap<string, number> {
-  const stamps = new Map<string, number>();
-  for (const [key, { stamp }] of directory.all())
-    if (!files.isDoubted(key) && !large.isUnfinished(key)) stamps.set(key, stamp);
-  return stamps;
+/** By key, the versions of the tenants whose files a replica takes to be right. */
+export function trustedVersionsOf({ directory, files, large }: TenantReplica): ReadonlyMap<string, number> {
+  const versions = new Map<string, number>();
+  for (const [key, { version }] of directory.all())
+    if (!files.isDoubted(key) && !large.isUnfinished(key)) versions.set(key, version);
+  return versions;
 }
 
 /** Moves the files of one tenant from one folder of tenants to another. */

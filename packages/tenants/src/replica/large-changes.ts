@@ -18,7 +18,7 @@ export class LargeChanges {
     this.#disk = disk;
     this.folder = stagedFolderOf(groupFolder);
     this.#byKey = new Map(changes.map((change) => [change.key, change]));
-    const live = new Set(changes.map(({ stamp }) => String(stamp)));
+    const live = new Set(changes.map(({ version }) => String(version)));
     for (const name of disk.list(this.folder)) if (!live.has(name)) this.#ended.push(`${this.folder}/${name}`);
   }
 
@@ -39,16 +39,16 @@ export class LargeChanges {
     return this.#byKey.get(key)?.progress !== undefined;
   }
 
-  pathOf({ stamp }: Pick<LargeChange, 'stamp'>): string {
-    return `${this.folder}/${stamp}`;
+  pathOf({ version }: Pick<LargeChange, 'version'>): string {
+    return `${this.folder}/${version}`;
   }
 
   /** Returns false unless it is the next chunk. A first one replaces any change that is not committed. */
-  stage(key: string, stamp: number, chunk: number, changes: Uint8Array): boolean {
+  stage(key: string, version: number, chunk: number, changes: Uint8Array): boolean {
     const known = this.#byKey.get(key);
-    const ends = known?.stamp === stamp ? known.ends : [];
+    const ends = known?.version === version ? known.ends : [];
     if (known?.progress !== undefined || chunk !== ends.length) return false;
-    const [start, path] = [ends.at(-1) ?? 0, this.pathOf({ stamp })];
+    const [start, path] = [ends.at(-1) ?? 0, this.pathOf({ version })];
     if (chunk === 0) {
       this.end(key);
       // A replay finds the file of its first run.
@@ -60,14 +60,14 @@ export class LargeChanges {
     using file = this.#disk.create(path);
     file.write(start, writer.view());
     this.#unsynced.add(path).add(this.folder);
-    this.#byKey.set(key, { key, stamp, ends: [...ends, start + writer.length], progress: undefined });
+    this.#byKey.set(key, { key, version, ends: [...ends, start + writer.length], progress: undefined });
     return true;
   }
 
   /** Returns false unless all chunks are there. */
-  commit(key: string, stamp: number, chunks: number, keptPages: number): boolean {
+  commit(key: string, version: number, chunks: number, keptPages: number): boolean {
     const known = this.#byKey.get(key);
-    if (known?.stamp !== stamp || known.ends.length !== chunks || known.progress !== undefined) return false;
+    if (known?.version !== version || known.ends.length !== chunks || known.progress !== undefined) return false;
     this.#byKey.set(key, { ...known, progress: { keptPages, done: 0 } });
     return true;
   }

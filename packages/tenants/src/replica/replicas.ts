@@ -16,7 +16,7 @@ interface Machines {
 export class Replicas {
   readonly bases: SnapshotBases = new SnapshotBases();
   readonly #machines = new Map<number, Machines>();
-  readonly #becomingExact = new WeakMap<TenantReplica, Promise<void>>();
+  readonly #catchingUp = new WeakMap<TenantReplica, Promise<void>>();
 
   add(group: number, machines: Machines): void {
     this.#machines.set(group, machines);
@@ -49,20 +49,20 @@ export class Replicas {
   }
 
   /**
-   * Resolves to a replica whose files may be read. They have only committed changes, so a read index from after their
-   * opening covers all that they may be ahead. Rejects as a read does.
+   * Resolves to a replica whose files may be read. After a restart, they may be ahead of its checkpoint. They hold only
+   * committed changes, so replaying the log up to a new read index makes them right. Rejects as a read does.
    */
-  async exact(node: ClusterNode, group: number, signal: AbortSignal): Promise<TenantReplica> {
+  async caughtUp(node: ClusterNode, group: number, signal: AbortSignal): Promise<TenantReplica> {
     const replica = this.require(group);
-    if (replica.isExact) return replica;
-    let read = this.#becomingExact.get(replica);
+    if (replica.isCaughtUp) return replica;
+    let read = this.#catchingUp.get(replica);
     if (read === undefined) {
       read = (servicesOf(node) as MemberServices).readWithQuorum(group, signal);
-      this.#becomingExact.set(replica, read);
+      this.#catchingUp.set(replica, read);
     }
-    await read.finally(() => this.#becomingExact.delete(replica));
+    await read.finally(() => this.#catchingUp.delete(replica));
     checkOpen(replica);
-    replica.isExact = true;
+    replica.isCaughtUp = true;
     return replica;
   }
 }

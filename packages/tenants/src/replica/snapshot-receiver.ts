@@ -10,7 +10,7 @@ import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { FrameReader } from '../format/snapshot-frames.js';
 import { Directory, NO_TENANTS } from './directory.js';
-import { moveTenant, removeOthers, trustedStampsOf } from './kept-files.js';
+import { moveTenant, removeOthers, trustedVersionsOf } from './kept-files.js';
 import { stagedFolderOf } from './large-changes.js';
 import type { TenantReplica } from './tenant-replica.js';
 
@@ -60,7 +60,7 @@ export class SnapshotReceiver {
       const reader = await FrameReader.of(chunks);
       const largeChanges = await this.#readFiles(reader);
       await disk.sync([...this.#unsynced, ...this.#folders, this.#incoming, stagedFolderOf(this.#folder)]);
-      const trusted = this.#isPartial ? trustedStampsOf(this.#before) : new Map<string, number>();
+      const trusted = this.#isPartial ? trustedVersionsOf(this.#before) : new Map<string, number>();
       await keys.restore(reader.store());
       const received = { largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS), trusted) };
       const files = this.#isPartial ? this.#replaceSome(received, adopt) : this.#replaceAll(received, adopt);
@@ -120,7 +120,7 @@ export class SnapshotReceiver {
       else if (frame.kind === 'tenant') await this.#readTenant(reader, frame.key);
       else if (frame.kind === 'staged') {
         // A change has the same bytes on all replicas, so this cannot harm one that this replica has.
-        const path = `${stagedFolderOf(this.#folder)}/${frame.stamp}`;
+        const path = `${stagedFolderOf(this.#folder)}/${frame.version}`;
         using file = this.#disk.create(path);
         file.write(frame.offset, frame.bytes);
         if (this.#unsynced.at(-1) !== path) this.#unsynced.push(path);
@@ -150,7 +150,7 @@ export class SnapshotReceiver {
       const shape = this.#shapes.get(key);
       const isRight =
         shape === undefined
-          ? trusted.get(key) === record.stamp
+          ? trusted.get(key) === record.version
           : shape.pages === record.pages && shape.sum === record.sum;
       if (!isRight) doubted.push(key);
     }

@@ -88,11 +88,11 @@ function* framesOfTenant(
 function* framesOfChange(
   disk: TenantDisk,
   path: string,
-  { stamp, ends, progress }: LargeChange,
+  { version, ends, progress }: LargeChange,
 ): Generator<SnapshotFrame, void, undefined> {
   using file = disk.open(path);
   for (let chunk = progress?.done ?? 0; chunk < ends.length; chunk++) {
     const [offset = 0, end = 0] = [ends[chunk - 1], ends[chunk]];
-    yield { kind: 'staged', stamp, offset, bytes: readOrZeros(file, offset, new Uint8Array(end - offset)) };
+    yield { kind: 'staged', version, offset, bytes: readOrZeros(file, offset, new Uint8Array(end - offset)) };
   }
 }

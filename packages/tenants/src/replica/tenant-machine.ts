@@ -99,7 +99,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     if (this.#replica?.removedAt === index) this.#replica.removedAt = 0;
   }
 
-  /** Reads no tenant's file. They may be ahead of the checkpoint, and the log makes them exact again. */
+  /** Reads no tenant's file. They may be ahead of the checkpoint, and the log makes them right again. */
   async open({ group, folder }: { readonly group: number; readonly folder: string }): Promise<Uint8Array | undefined> {
     const disk = this.#disk;
     const checkpoint = readCheckpoint(disk, folder);
@@ -187,13 +187,13 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const before = this.#opened();
     // The snapshot may follow the removal of a tenant that this server's log still has.
-    const place = {
+    const address = {
       group: before.group,
       folder: before.folder,
       removedAt: before.directory.pages > 0 ? 1 : before.removedAt,
     };
     await new SnapshotReceiver(this.#disk, before).receive(chunks, this.#keys, (received) =>
-      this.#adopt(place, received),
+      this.#adopt(address, received),
     );
   }
 

@@ -37,8 +37,8 @@ export class TenantReplica {
   removedAt: number;
   /** False once it is closed or replaced. */
   isOpen: boolean = true;
-  /** Whether it has applied all that its files may have held at its opening. Until then, nothing may read them. */
-  isExact: boolean = false;
+  /** Whether it has replayed the log since it was opened. Until then, a file may mix old and new pages. */
+  isCaughtUp: boolean = false;
   /** Whether the calls of a tenant have been running for a while, as last seen. */
   hasLongRun: boolean = false;
   /** Whether its disk is near the reserve, as last seen. */
@@ -81,14 +81,14 @@ export class TenantReplica {
     this.#appliedIndex = index;
     const { key } = entry;
     const { large } = this;
-    if (entry.kind === 'stage') return large.stage(key, entry.stamp, entry.chunk, entry.changes);
+    if (entry.kind === 'stage') return large.stage(key, entry.version, entry.chunk, entry.changes);
     if (entry.kind === 'finish') return this.#finish(key);
     if (large.isUnfinished(key)) return false;
     if (entry.kind === 'drop') {
-      if (large.of(key)?.stamp === entry.stamp) large.end(key);
+      if (large.of(key)?.version === entry.version) large.end(key);
       return true;
     }
-    if (entry.base !== (this.directory.get(key)?.stamp ?? 0)) return false;
+    if (entry.base !== (this.directory.get(key)?.version ?? 0)) return false;
     switch (entry.kind) {
       case 'confirm':
         return true;
@@ -96,7 +96,7 @@ export class TenantReplica {
         this.#remove(key, index);
         return true;
       case 'commit':
-        if (!large.commit(key, entry.record.stamp, entry.chunks, entry.keptPages)) return false;
+        if (!large.commit(key, entry.record.version, entry.chunks, entry.keptPages)) return false;
         this.#note(entry, index);
         return true;
       case 'change':

@@ -98,8 +98,8 @@ export const FeatureLevel = {
   copyReports: 8,
   /** Group 0 says whether moves are paused, and when a cordon ends. */
   maintenance: 8,
-  /** Members tell the editions of an index apart by their entries, and keep several of them during a deploy. */
-  indexEditions: 8,
+  /** Members tell the versions of an index apart by their entries, and keep several of them during a deploy. */
+  indexVersions: 8,
   /** Servers read the pages of `list` and `find`, and a client's put to a machine's keys keeps searches whole. */
   listings: 8,
   /** Groups hold a file for each tenant, and their logs have joint envelopes. */

@@ -2,7 +2,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
 import { wrongCluster } from '../../host/errors.js';
-import type { PlaceHello, Seeds } from './seeds.js';
+import type { SeedHello, Seeds } from './seeds.js';
 
 /** Options for `RivalClusters`. */
 export interface RivalClustersOptions {
@@ -17,7 +17,7 @@ export interface RivalClustersOptions {
 }
 
 /** The result of asking one server of a seed. */
-interface Finding extends PlaceHello {
+interface Finding extends SeedHello {
   /** `waiting`: it was restored too, and does not serve yet. `harmless`: it is empty, a former member, or this node. */
   readonly kind: 'serving' | 'waiting' | 'harmless' | 'silent';
 }

@@ -18,7 +18,7 @@ interface SeedsOptions {
 }
 
 /** A place where a server may be: a seed, or one of the IP addresses of its name. */
-interface Place {
+interface SeedAddress {
   /** Names the place in messages. */
   readonly label: string;
   readonly ip: string | undefined;
@@ -26,13 +26,13 @@ interface Place {
 }
 
 /** What one place has answered. */
-export interface PlaceHello extends Pick<Place, 'label' | 'ip'> {
+export interface SeedHello extends Pick<SeedAddress, 'label' | 'ip'> {
   readonly seed: string;
   /** Undefined if it gives none. */
   readonly hello: Hello | undefined;
 }
 
-type AskedPlace = Place & { readonly finding: SeedFinding };
+type AskedSeed = SeedAddress & { readonly finding: SeedFinding };
 
 /** A seed that does not answer within this time counts as silent (ms). */
 const SURVEY_TIMEOUT_MS = 1_000;
@@ -75,8 +75,8 @@ export class Seeds {
   }
 
   /** The hello of each server. */
-  async hellos(): Promise<PlaceHello[]> {
-    const ask = async (seed: string): Promise<PlaceHello[]> => {
+  async hellos(): Promise<SeedHello[]> {
+    const ask = async (seed: string): Promise<SeedHello[]> => {
       const places = await this.#placesOf(seed);
       // A server that is down, or that refuses this node, shows nothing about its cluster. The caller asks again.
       return Promise.all(
@@ -93,7 +93,7 @@ export class Seeds {
     return members[Math.floor(this.#options.runtime.random() * members.length)]?.ip;
   }
 
-  async #ask(seed: string): Promise<AskedPlace[]> {
+  async #ask(seed: string): Promise<AskedSeed[]> {
     const { incarnation, own } = this.#options;
     const asking = (await this.#placesOf(seed)).map(async (place) => {
       const key = `${seed} ${place.ip ?? ''}`;
@@ -109,17 +109,17 @@ export class Seeds {
   }
 
   /** Leaves out those silent addresses of a name that are only further addresses of its servers. */
-  #servers(asked: readonly AskedPlace[]): readonly AskedPlace[] {
+  #servers(asked: readonly AskedSeed[]): readonly AskedSeed[] {
     const { seeds, own } = this.#options;
     const answering = asked.filter(({ finding }) => finding.kind !== 'silent');
     // A list that has this node's own address names the servers one by one.
     if (seeds.some((seed) => own.includes(seed))) return answering.length > 0 ? answering : asked.slice(0, 1);
     // Servers may listen on only one of the two versions of IP that their name has.
-    const isIpv6 = (place: Place | undefined): boolean => place?.ip?.includes(':') === true;
+    const isIpv6 = (place: SeedAddress | undefined): boolean => place?.ip?.includes(':') === true;
     return asked.filter((place) => answering.includes(place) || isIpv6(place) === isIpv6(answering[0] ?? asked[0]));
   }
 
-  async #placesOf(seed: string): Promise<Place[]> {
+  async #placesOf(seed: string): Promise<SeedAddress[]> {
     const { links, signal } = this.#options;
     try {
       const ips = await links.resolve(seed, signal);

@@ -7,15 +7,15 @@ import { belongsTo, groupsMissing, isDrained, placementActions } from './placeme
 import { promotionOf } from './promotion-policy.js';
 import { demotionOf } from './voter-demotion.js';
 
-interface Place {
+interface Members {
   readonly voters: readonly number[];
   readonly learners?: readonly number[];
 }
 
 /** A state with these actual and target members, by group. */
 function stateOf(
-  actual: Record<number, Place>,
-  targets: Record<number, Place>,
+  actual: Record<number, Members>,
+  targets: Record<number, Members>,
   states: Record<number, NodeState> = {},
 ): MetadataState {
   let topology = EMPTY_TOPOLOGY;
@@ -31,7 +31,7 @@ function stateOf(
       spkiPins: [],
     });
   }
-  const placements = (places: Record<number, Place>, confIndex: number): Map<number, GroupPlacement> =>
+  const placements = (places: Record<number, Members>, confIndex: number): Map<number, GroupPlacement> =>
     new Map(
       Object.entries(places).map(([group, { voters, learners = [] }]) => [
         Number(group),

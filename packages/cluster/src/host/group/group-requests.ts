@@ -63,8 +63,8 @@ export class GroupRequests {
   readonly #random: () => number;
   readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
-  #isHeld = false;
   #isPaused = false;
+  #isThrottled = false;
   #readsNeedQuorum = false;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
@@ -162,23 +162,23 @@ export class GroupRequests {
    *
    * @throws {FlotillaError} NotLeader, or the group's refusal
    */
-  holdProposals(): number {
+  pauseProposals(): number {
     const refusal = this.#group.refusal() ?? this.#refuseUnlessLeader();
     if (refusal !== undefined) throw refusal;
-    this.#isHeld = true;
+    this.#isPaused = true;
     return this.#group.raw.lastIndex;
   }
 
   releaseProposals(): void {
-    if (!this.#isHeld) return;
-    this.#isHeld = false;
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
     this.#group.wake();
   }
 
-  /** Keeps proposals in the queue for a moment, to slow them down. It does not affect `holdProposals`. */
-  pauseProposals(isPaused: boolean): void {
-    this.#isPaused = isPaused;
-    if (!isPaused && this.#queue.size > 0) this.#group.wake();
+  /** Keeps proposals in the queue for a moment, to slow them down. It does not affect `pauseProposals`. */
+  throttleProposals(isThrottled: boolean): void {
+    this.#isThrottled = isThrottled;
+    if (!isThrottled && this.#queue.size > 0) this.#group.wake();
   }
 
   /** Has a quorum confirm the reads of the next turn, also where a lease would trust the clock. */
@@ -257,7 +257,7 @@ export class GroupRequests {
 
   /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isHeld && !this.#isPaused && !this.#isTransferring) this.#propose();
+    if (this.#queue.size > 0 && !this.#isPaused && !this.#isThrottled && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#requestReadIndex();
   }

@@ -61,7 +61,7 @@ export const RequestId = {
   NodeLoadWithHealth: 61,
   NodeLoadWithCopies: 65,
   BackupCheck: 70,
-  BackupHold: 71,
+  BackupPause: 71,
   BackupConfirm: 72,
   BackupKeep: 73,
   KeyspaceSizes: 80,
@@ -70,12 +70,12 @@ export const RequestId = {
   SqliteCopy: 90,
   SqliteRehearsal: 91,
   SqliteRuntime: 92,
-  IndexEditions: 100,
+  IndexVersions: 100,
   IndexExamples: 101,
   IndexValues: 102,
   TenantCode: 110,
   TenantCopy: 111,
-  TenantRoom: 112,
+  TenantFreeSpace: 112,
   TenantDecline: 113,
   TenantForwardedCopy: 114,
   TenantRelease: 115,
@@ -83,7 +83,7 @@ export const RequestId = {
   TenantSnapshotBase: 117,
   EraseHistory: 120,
   EraseFiles: 121,
-  EraseRoom: 122,
+  EraseQuota: 122,
 } as const;
 
 export interface RequestSender {

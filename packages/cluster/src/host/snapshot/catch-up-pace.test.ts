@@ -8,10 +8,10 @@ const MIB = 1_048_576;
 async function logMiBAfterMinute(isSending: boolean): Promise<number> {
   const world = new VirtualWorld({ seed: 1 });
   const pace = new CatchUpPace(world.createRuntime());
-  const state = { isPaused: false };
-  const group = { log: { bytes: 0 }, requests: { pauseProposals: (is: boolean) => void (state.isPaused = is) } };
+  const state = { isThrottled: false };
+  const group = { log: { bytes: 0 }, requests: { throttleProposals: (is: boolean) => void (state.isThrottled = is) } };
   for (let step = 0; step < 600; step++) {
-    if (!state.isPaused) group.log.bytes += MIB;
+    if (!state.isThrottled) group.log.bytes += MIB;
     pace.applied(group, isSending);
     await world.advance(100);
   }

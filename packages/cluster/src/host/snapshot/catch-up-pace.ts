@@ -12,7 +12,7 @@ const PAUSE_MAX_MS = 2_000;
 /** The part of a group that is paced. */
 interface PacedGroup {
   readonly log: { readonly bytes: number };
-  readonly requests: { pauseProposals(isPaused: boolean): void };
+  readonly requests: { throttleProposals(isThrottled: boolean): void };
 }
 
 /**
@@ -37,10 +37,10 @@ export class CatchUpPace {
     this.#heldBytes.set(group, bytes);
     if (grown <= 0) return;
     const rate = Math.max(LEAST_RATE, FIRST_RATE / 2 ** ((bytes - FREE_BYTES) / STEP_BYTES));
-    group.requests.pauseProposals(true);
+    group.requests.throttleProposals(true);
     const pause = this.#runtime.setTimer(Math.min(PAUSE_MAX_MS, Math.ceil(grown / rate)), () => {
       this.#pauses.delete(group);
-      group.requests.pauseProposals(false);
+      group.requests.throttleProposals(false);
     });
     this.#pauses.set(group, pause);
   }

@@ -2,12 +2,12 @@ import type { ClusterNode } from '@flotilla/cluster';
 import type { Peers } from '@flotilla/cluster/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { absentState, NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
-import type { IndexPlace } from '@flotilla/protocol/internal';
+import type { IndexLocation } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { type Candidate, type Evidence, OPEN, refutingExamples, type Result, resultOf } from './edition-choice.js';
+import { type Candidate, type Evidence, OPEN, refutingExamples, type Result, resultOf } from './version-choice.js';
 import {
   type Announcement,
   decodeState,
@@ -16,7 +16,7 @@ import {
   type SentExample,
   STATES_BYTES_MAX,
   VALUES,
-} from './edition-requests.js';
+} from './version-requests.js';
 import { type Example, EXAMPLES_MAX, examplesIn, storedResultOf } from './examples.js';
 import type { CodedIndex } from './index-code.js';
 import type { Holding } from './index-plan.js';
@@ -35,14 +35,14 @@ export interface ReviewParts {
   readonly committed: CommittedStates;
 }
 
-/** The member that speaks for an edition: the one that has been running for the longest time. */
+/** The member that speaks for a version: the one that has been running for the longest time. */
 interface Speaker extends Holding {
   readonly node: number;
   readonly isSenior: boolean;
 }
 
-/** Gathers the evidence by which one member chooses its editions of a machine's indexes, and gives others theirs. */
-export class EditionReview {
+/** Gathers the evidence by which one member chooses its versions of a machine's indexes, and gives others theirs. */
+export class VersionReview {
   readonly #parts: ReviewParts;
   readonly #machine: string;
   readonly #code: MachineCode;
@@ -168,7 +168,7 @@ export class EditionReview {
     return examples;
   }
 
-  async #ask({ node, index, edition }: Speaker, states: readonly ShapedState[]): Promise<Result[]> {
+  async #ask({ node, index, indexVersion }: Speaker, states: readonly ShapedState[]): Promise<Result[]> {
     const results: Result[] = states.map(() => undefined);
     const left = states.flatMap((state, at) => {
       const bytes = encodeState(state);
@@ -177,10 +177,10 @@ export class EditionReview {
     while (left.length > 0) {
       let total = 0;
       const sent = left.filter(({ bytes }) => (total += bytes.length) <= STATES_BYTES_MAX).map(({ bytes }) => bytes);
-      const question = { machine: this.#machine, editions: [{ index, edition }], states: sent };
+      const question = { machine: this.#machine, indexVersions: [{ index, indexVersion }], states: sent };
       const answer = await this.#parts.peers.call(node, VALUES, question);
-      for (const [place, { at }] of left.splice(0, Math.max(1, answer.length)).entries())
-        results[at] = answer[place]?.[0];
+      for (const [location, { at }] of left.splice(0, Math.max(1, answer.length)).entries())
+        results[at] = answer[location]?.[0];
     }
     return results;
   }
@@ -191,7 +191,7 @@ export class EditionReview {
         resolve(yield* steps());
       };
       // Each has a queue of its own, since a command of another member may wait for it.
-      this.#parts.jobs.add(`editions ${this.#machine} ${this.#jobs++}`, job(), reject);
+      this.#parts.jobs.add(`indexVersions ${this.#machine} ${this.#jobs++}`, job(), reject);
     });
   }
 }
@@ -204,29 +204,29 @@ function speakersAmong(self: number, own: Announcement, others: ReadonlyMap<numb
   const all = byStart.flatMap(([node, { holdings = [] }], rank) =>
     node === self ? [] : holdings.map((holding) => ({ ...holding, node, isSenior: rank < ownRank })),
   );
-  return [...Map.groupBy(all, ({ index, edition }) => `${index} ${edition}`).values()].map(
+  return [...Map.groupBy(all, ({ index, indexVersion }) => `${index} ${indexVersion}`).values()].map(
     ([first]) => first as Speaker,
   );
 }
 
-/** The editions that members hold, and those that the examples are stored in. */
+/** The versions that members hold, and those that the examples are stored in. */
 function candidatesOf(index: string, spoken: readonly Candidate[], examples: readonly Example[]): Candidate[] {
-  const editionOf = ({ name, signature }: IndexPlace): string | undefined =>
+  const indexVersionOf = ({ name, signature }: IndexLocation): string | undefined =>
     name === index ? signature : name.startsWith(`${index}.`) ? name.slice(index.length + 1) : undefined;
-  const places = examples.flatMap(({ built }) => built);
-  const editions = new Set([
-    ...spoken.map(({ edition }) => edition),
-    ...places.flatMap((each) => editionOf(each) ?? []),
+  const locations = examples.flatMap(({ built }) => built);
+  const indexVersions = new Set([
+    ...spoken.map(({ indexVersion }) => indexVersion),
+    ...locations.flatMap((each) => indexVersionOf(each) ?? []),
   ]);
-  return Array.from(editions, (edition) => {
-    const held = spoken.find((each) => each.edition === edition);
+  return Array.from(indexVersions, (indexVersion) => {
+    const held = spoken.find((each) => each.indexVersion === indexVersion);
     const results = examples.map(({ list, built }, at) => {
-      const place = built.find((each) => editionOf(each) === edition);
-      return held?.results[at] ?? (place && storedResultOf(list, place));
+      const location = built.find((each) => indexVersionOf(each) === indexVersion);
+      return held?.results[at] ?? (location && storedResultOf(list, location));
     });
-    const usesSide = places.some((each) => each.name !== index && editionOf(each) === edition);
+    const usesSide = locations.some((each) => each.name !== index && indexVersionOf(each) === indexVersion);
     return {
-      edition,
+      indexVersion,
       madeAtMs: Number(usesSide),
       movedAtMs: 0,
       usesSide,

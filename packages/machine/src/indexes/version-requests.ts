@@ -1,8 +1,8 @@
-// What members ask each other about the editions of indexes, from cluster level 8.
+// What members ask each other about the versions of indexes, from cluster level 8.
 import { blob, flag, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { decodeValue, encodeValue, type FieldPath, type ShapedState } from '@flotilla/machine-format/internal';
-import type { IndexPlace } from '@flotilla/protocol/internal';
+import type { IndexLocation } from '@flotilla/protocol/internal';
 import { SIGNED_INDEXES } from './index-builds.js';
 import type { Holding } from './index-plan.js';
 
@@ -20,7 +20,7 @@ export interface Announcement {
   readonly doubts: number;
   /** Those of them that no build of its own mends. */
   readonly alarms: number;
-  /** Undefined until it has chosen its editions. */
+  /** Undefined until it has chosen its versions. */
   readonly holdings: readonly Holding[] | undefined;
 }
 
@@ -29,21 +29,21 @@ export interface SentExample {
   readonly state: Uint8Array;
   /** See `ENTRIES_SUFFIX`. */
   readonly list: Uint8Array;
-  /** The places that are complete in its vShard. */
-  readonly built: readonly IndexPlace[];
+  /** The locations that are complete in its vShard. */
+  readonly built: readonly IndexLocation[];
 }
 
 export interface ValuesQuestion {
   readonly machine: string;
   /** The member refuses if it no longer holds one of them. */
-  readonly editions: readonly Pick<Holding, 'index' | 'edition'>[];
+  readonly indexVersions: readonly Pick<Holding, 'index' | 'indexVersion'>[];
   readonly states: readonly Uint8Array[];
 }
 
 const TEXT = utf8();
-const EDITION = { index: TEXT, edition: TEXT };
+const INDEX_VERSION = { index: TEXT, indexVersion: TEXT };
 const HOLDING = struct<Holding>({
-  ...EDITION,
+  ...INDEX_VERSION,
   text: TEXT,
   madeAtMs: varint,
   movedAtMs: varint,
@@ -60,9 +60,9 @@ const ANNOUNCEMENT = struct<Announcement>({
   holdings: optional(list(HOLDING)),
 });
 
-export const EDITIONS: RequestKind<Announcement, Announcement> = {
-  id: RequestId.IndexEditions,
-  name: 'exchange the editions of indexes',
+export const INDEX_VERSIONS: RequestKind<Announcement, Announcement> = {
+  id: RequestId.IndexVersions,
+  name: 'exchange the versions of indexes',
   question: ANNOUNCEMENT,
   answer: ANNOUNCEMENT,
 };
@@ -74,11 +74,11 @@ export const EXAMPLES: RequestKind<{ readonly machine: string }, readonly SentEx
   answer: list(struct<SentExample>({ state: blob(), list: blob(), built: SIGNED_INDEXES })),
 };
 
-/** The answer has a `Result` for each state and edition. It may end after any state but the first. */
+/** The answer has a `Result` for each state and version. It may end after any state but the first. */
 export const VALUES: RequestKind<ValuesQuestion, readonly (readonly (string | undefined)[])[]> = {
   id: RequestId.IndexValues,
   name: 'ask for the index entries of states',
-  question: struct<ValuesQuestion>({ machine: TEXT, editions: list(struct(EDITION)), states: list(blob()) }),
+  question: struct<ValuesQuestion>({ machine: TEXT, indexVersions: list(struct(INDEX_VERSION)), states: list(blob()) }),
   answer: list(list(optional(TEXT))),
 };
 

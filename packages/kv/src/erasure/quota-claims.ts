@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import { RESERVE_SHARE, type StorageQuota } from '../quota/storage-quota.js';
-import type { ClaimAnswer, RoomClaim } from './erasure-requests.js';
+import type { ClaimAnswer, QuotaClaim } from './erasure-requests.js';
 
 /** With less than this part of the quota left, the history is compacted after each step. */
 const TIGHT_SHARE = 1 / 8;
@@ -17,12 +17,12 @@ interface Claim {
   readonly endsAt: number;
 }
 
-/** The room in this node's quota that leaders have claimed, each to store some states of its group anew. */
-export class RoomClaims {
+/** The space in this node's quota that leaders have claimed, each to store some states of its group anew. */
+export class QuotaClaims {
   readonly #quota: StorageQuota;
   readonly #runtime: Runtime;
   readonly #byGroup = new Map<number, Claim>();
-  /** The room for writes that this node may not have applied yet. */
+  /** The space for writes that this node may not have applied yet. */
   readonly #unapplied = new Set<Claim>();
 
   constructor(quota: StorageQuota, runtime: Runtime) {
@@ -31,12 +31,12 @@ export class RoomClaims {
   }
 
   /**
-   * Replaces the claim of a group. The quota counts only what is applied, so a follower keeps the room of the earlier
-   * claim until it has caught up. Otherwise it would grant the same room again and again.
+   * Replaces the claim of a group. The quota counts only what is applied, so a follower keeps the space of the earlier
+   * claim until it has caught up. Otherwise it would grant the same space again and again.
    *
    * @param catchUp On a follower. Resolves when its replica has applied all that is committed now
    */
-  answer({ group, bytes, hasWritten }: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
+  answer({ group, bytes, hasWritten }: QuotaClaim, catchUp?: () => Promise<void>): ClaimAnswer {
     const [quota, now] = [this.#quota, this.#runtime.now()];
     for (const [each, { endsAt }] of this.#byGroup) if (endsAt <= now) this.#byGroup.delete(each);
     const earlier = this.#byGroup.get(group);
@@ -55,8 +55,8 @@ export class RoomClaims {
     return { fits, hasRivals: rivals.length > 0, isTight };
   }
 
-  /** Grants nothing until these groups have caught up, since nobody knows how much room their missing writes take. */
-  keepAllRoom(groups: readonly number[], catchUp: (group: number) => Promise<void>): void {
+  /** Grants nothing until these groups have caught up, since nobody knows how much space their missing writes take. */
+  grantNothingUntilCaughtUp(groups: readonly number[], catchUp: (group: number) => Promise<void>): void {
     const stuck = this.#stuckGroups();
     for (const group of groups) this.#keep(group, Infinity, () => catchUp(group), stuck);
   }

@@ -1,26 +1,26 @@
 import { notReady } from '@flotilla/errors/internal';
-import { mainPlaceOf } from '@flotilla/protocol/internal';
+import { mainLocationOf } from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { MemberCode } from '../replica/member-code.js';
-import { chooseEdition, declaredEdition } from './edition-choice.js';
-import { type Announcement, EDITIONS } from './edition-requests.js';
-import { EditionReview, type ReviewParts } from './edition-review.js';
+import { chooseVersion, declaredVersion } from './version-choice.js';
+import { type Announcement, INDEX_VERSIONS } from './version-requests.js';
+import { VersionReview, type ReviewParts } from './version-review.js';
 import type { Example } from './examples.js';
 import { IndexBuilds } from './index-builds.js';
 import { type Holding, type Holdings, type IndexPlan, mainOf, planOf } from './index-plan.js';
 import { vshardsByGroup } from './instance-walks.js';
 
-/** After its start, a member lets commands and searches wait this long for the editions of all (ms). */
+/** After its start, a member lets commands and searches wait this long for the versions of all (ms). */
 const SETTLE_MS = 3_000;
 /** How long it waits for a replica to catch up, before it takes examples from it (ms). */
 const READ_MS = 1_000;
 /** Once one replica has caught up, it does without the others after this time (ms). */
 const STRAGGLERS_MS = 10_000;
-/** A side place stays this long after the main one is complete, for those who read it page by page (ms). */
+/** A side location stays this long after the main one is complete, for those who read it page by page (ms). */
 const LINGER_MS = 60_000;
 
-export interface EditionParts extends ReviewParts {
+export interface IndexVersionParts extends ReviewParts {
   readonly members: MemberCode;
 }
 
@@ -32,18 +32,18 @@ interface Heard {
 }
 
 /**
- * Knows to which edition each index of one machine belongs, on this member and on the others. Safety does not rest on
- * it: a leader that lacks an edition removes its marks from each vShard that it writes.
+ * Knows to which version each index of one machine belongs, on this member and on the others. Safety does not rest on
+ * it: a leader that lacks a version removes its marks from each vShard that it writes.
  */
-export class MachineEditions {
-  readonly review: EditionReview;
-  readonly #parts: EditionParts;
+export class MachineIndexVersions {
+  readonly review: VersionReview;
+  readonly #parts: IndexVersionParts;
   readonly #machine: string;
   readonly #code: MachineCode;
   readonly #heard = new Map<number, Heard>();
   readonly #asking = new Set<number>();
   readonly #refuted = new Map<string, Set<string>>();
-  /** By index: since when its main place is complete on all members that hold its edition. */
+  /** By index: since when its main location is complete on all members that hold its version. */
   readonly #completeSince = new Map<string, number>();
   readonly #settling = Promise.withResolvers<void>();
   #settleTimer: Timer | undefined;
@@ -59,11 +59,11 @@ export class MachineEditions {
   #isInUse: boolean;
   #alarmsHeard = 0;
 
-  constructor(parts: EditionParts, machine: string, code: MachineCode) {
+  constructor(parts: IndexVersionParts, machine: string, code: MachineCode) {
     this.#parts = parts;
     this.#machine = machine;
     this.#code = code;
-    this.review = new EditionReview(parts, machine, code);
+    this.review = new VersionReview(parts, machine, code);
     this.#isInUse = code.newestIndexes.length > 0;
     const startedAtMs = Math.floor(parts.runtime.wallClock());
     this.#announced = {
@@ -87,7 +87,7 @@ export class MachineEditions {
     return this.#isInUse;
   }
 
-  /** Whether all live members have chosen their editions. Before, a build might destroy one that is needed. */
+  /** Whether all live members have chosen their versions. Before, a build might destroy one that is needed. */
   get isSettled(): boolean {
     const others = this.#others();
     const hasChosen = (node: number): boolean => this.#announcementOf(node)?.holdings !== undefined;
@@ -197,7 +197,7 @@ export class MachineEditions {
     if (isCurrent || this.#asking.has(node)) return;
     this.#asking.add(node);
     // The next tick asks again.
-    const answer = await peers.call(node, EDITIONS, sent).catch(() => undefined);
+    const answer = await peers.call(node, INDEX_VERSIONS, sent).catch(() => undefined);
     this.#asking.delete(node);
     if (answer === undefined || peers.hostEpochOf(node) !== hostEpoch) return;
     this.hear(node, hostEpoch, answer);
@@ -213,7 +213,7 @@ export class MachineEditions {
         node,
         startedAtMs,
         doubts,
-        holdings.map((each) => each.edition),
+        holdings.map((each) => each.indexVersion),
       ])
       .join(';');
   }
@@ -234,8 +234,8 @@ export class MachineEditions {
       this.#refuted.set(name, refuted);
       const evidence = evidenceOf(index);
       const chosen =
-        declared === undefined ? chooseEdition(held, evidence, refuted) : declaredEdition(declared, evidence);
-      return held?.edition === chosen.edition
+        declared === undefined ? chooseVersion(held, evidence, refuted) : declaredVersion(declared, evidence);
+      return held?.indexVersion === chosen.indexVersion
         ? held
         : { index: name, text, ...chosen, claimsMain: false, hasMain: false };
     });
@@ -272,12 +272,14 @@ export class MachineEditions {
     if (!this.#hasSettled && this.isSettled) this.#settle();
   }
 
-  /** An edition that gets the main place uses its side place too, until the main one is complete. */
+  /** A version that gets the main location uses its side location too, until the main one is complete. */
   #placed(holding: Holding, holdings: Holdings): Holding {
-    const { index, edition } = holding;
-    const claimsMain = mainOf(index, holdings)?.edition === edition;
+    const { index, indexVersion } = holding;
+    const claimsMain = mainOf(index, holdings)?.indexVersion === indexVersion;
     const hasMain = claimsMain && this.#hasMain(holding, holdings);
-    const alike = [...holdings.values()].flat().filter((each) => each.index === index && each.edition === edition);
+    const alike = [...holdings.values()]
+      .flat()
+      .filter((each) => each.index === index && each.indexVersion === indexVersion);
     const now = this.#parts.runtime.now();
     const since = hasMain && alike.every((each) => each.hasMain) ? (this.#completeSince.get(index) ?? now) : undefined;
     if (since === undefined) this.#completeSince.delete(index);
@@ -287,13 +289,16 @@ export class MachineEditions {
     return { ...holding, claimsMain, usesSide, hasMain, movedAtMs };
   }
 
-  #hasMain({ index, edition }: Holding, holdings: Holdings): boolean {
+  #hasMain({ index, indexVersion }: Holding, holdings: Holdings): boolean {
     const { node, groups } = this.#parts;
-    if (![...holdings.values()].flat().some((each) => each.edition === edition && each.usesSide)) return false;
+    if (![...holdings.values()].flat().some((each) => each.indexVersion === indexVersion && each.usesSide))
+      return false;
     return [...vshardsByGroup(node.routing())].every(([group, vshards]) => {
       const store = groups.machine(group)?.store;
       const builds = store && new IndexBuilds(store, this.#machine);
-      return builds === undefined || vshards.every((vshard) => builds.isBuilt(mainPlaceOf(index, edition), vshard));
+      return (
+        builds === undefined || vshards.every((vshard) => builds.isBuilt(mainLocationOf(index, indexVersion), vshard))
+      );
     });
   }
 

@@ -1,23 +1,23 @@
 import { delay } from '@flotilla/runtime';
-import { noRoom } from '../format/tenant-errors.js';
+import { noSpace } from '../format/tenant-errors.js';
 import type { TenantMember } from '../tenant-member.js';
-import type { Claim, MemberRoom } from './member-room.js';
+import type { Claim, FreeSpace } from './free-space.js';
 
-/** How long a large change waits for the room that others have claimed, and its least pause meanwhile (ms). */
+/** How long a large change waits for the space that others have claimed, and its least pause meanwhile (ms). */
 const WAIT = { mostMs: 60_000, pauseMs: 500 };
 /** The log holds at most about this much of a change, since checkpoints free it. */
 const LOG_BYTES = 64 * 1_048_576;
 
-/** The room that one large change needs on all its replicas, until it is committed. */
-export class RoomReservation implements Disposable {
-  readonly #room: MemberRoom;
+/** The space that one large change needs on all its replicas, until it is committed. */
+export class SpaceReservation implements Disposable {
+  readonly #space: FreeSpace;
   readonly #changeBytes: number;
   readonly #claim: Claim;
 
-  constructor(room: MemberRoom, group: number, changeBytes: number) {
-    this.#room = room;
+  constructor(space: FreeSpace, group: number, changeBytes: number) {
+    this.#space = space;
     this.#changeBytes = changeBytes;
-    this.#claim = { members: room.holdersOf(group), bytes: this.#neededAfter(0), isGranted: false };
+    this.#claim = { members: space.holdersOf(group), bytes: this.#neededAfter(0), isGranted: false };
   }
 
   /**
@@ -25,14 +25,14 @@ export class RoomReservation implements Disposable {
    * Rejects with QuotaExceeded.
    */
   async take({ runtime, signal }: TenantMember): Promise<void> {
-    const [room, claim] = [this.#room, this.#claim];
+    const [space, claim] = [this.#space, this.#claim];
     const until = runtime.now() + WAIT.mostMs;
     for (let hadRivals = false; ;) {
-      room.claims.add(claim);
-      const claims = await room.measure();
-      claim.isGranted = room.fits(claim.members, claims);
+      space.claims.add(claim);
+      const claims = await space.measure();
+      claim.isGranted = space.fits(claim.members, claims);
       if (claim.isGranted) return;
-      room.claims.delete(claim);
+      space.claims.delete(claim);
       const hasRivals = claims.filter(({ members }) => members.some((each) => claim.members.includes(each))).length > 1;
       // A change that has just ended keeps its staged file until a checkpoint, so there is one more attempt.
       if (!(hasRivals || hadRivals) || runtime.now() >= until) throw this.#refusal();
@@ -41,15 +41,15 @@ export class RoomReservation implements Disposable {
     }
   }
 
-  /** Rejects with QuotaExceeded if something else has taken the room, such as the WAL of another command. */
+  /** Rejects with QuotaExceeded if something else has taken the space, such as the WAL of another command. */
   async confirm(stagedBytes: number): Promise<void> {
     this.#claim.bytes = this.#neededAfter(stagedBytes);
-    const granted = (await this.#room.measure()).filter(({ isGranted }) => isGranted);
-    if (!this.#room.fits(this.#claim.members, granted)) throw this.#refusal();
+    const granted = (await this.#space.measure()).filter(({ isGranted }) => isGranted);
+    if (!this.#space.fits(this.#claim.members, granted)) throw this.#refusal();
   }
 
   [Symbol.dispose](): void {
-    this.#room.claims.delete(this.#claim);
+    this.#space.claims.delete(this.#claim);
   }
 
   /** In the tenant's file, in the staged one, and in the log. */
@@ -59,6 +59,6 @@ export class RoomReservation implements Disposable {
   }
 
   #refusal(): Error {
-    return noRoom('disk', this.#claim.bytes, this.#room.leastFreeBytes(this.#claim.members));
+    return noSpace('disk', this.#claim.bytes, this.#space.leastFreeBytes(this.#claim.members));
   }
 }

@@ -4,8 +4,8 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { StorageQuota } from '../quota/storage-quota.js';
-import type { ClaimAnswer, RoomClaim } from './erasure-requests.js';
-import { RewritingRooms } from './rewriting-rooms.js';
+import type { ClaimAnswer, QuotaClaim } from './erasure-requests.js';
+import { RewriteBudgets } from './rewrite-budgets.js';
 
 /** Node 1, with two groups and a quota. Its reads end only when the test ends them. Node 2 sends no heartbeats. */
 function member(limit = 1_000) {
@@ -20,20 +20,20 @@ function member(limit = 1_000) {
     routing: () => ({ groups: new Map([[1, { voters: [1, 2] }]]) }),
     submitRead: (_: number, read: (typeof reads)[0]) => void reads.push(read),
   };
-  let serve: (claim: RoomClaim) => Promise<ClaimAnswer>;
+  let serve: (claim: QuotaClaim) => Promise<ClaimAnswer>;
   const peers = { isAlive: () => false, isReachable: () => true, call: vi.fn() };
   const services = { peers, serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
   const context = { groups: { quota, groups: () => [1, 2] }, node, runtime };
-  const rooms = new RewritingRooms(
+  const budgets = new RewriteBudgets(
     context as unknown as EndpointContext,
     services as unknown as MemberServices,
     stopped.signal,
   );
   const claim = (group = 1) => serve({ group, bytes: 100, hasWritten: true });
-  return { quota, world, runtime, reads, peers, rooms, claim, stopped };
+  return { quota, world, runtime, reads, peers, budgets, claim, stopped };
 }
 
-test('a follower grants no room until it has caught up in all its groups', async () => {
+test('a follower grants no space until it has caught up in all its groups', async () => {
   const { quota, world, reads, claim } = member();
   await claim();
   reads[0]!.ready();
@@ -62,13 +62,13 @@ test('a follower without a leader has not caught up, and asks again until it sto
 });
 
 test('a leader that is stuck in another group waits for a minute, once', async () => {
-  const { world, runtime, peers, rooms } = member();
+  const { world, runtime, peers, budgets } = member();
   peers.call.mockResolvedValue({ fits: true });
-  const room = rooms.of(1, vi.fn(), new AbortController().signal);
+  const budget = budgets.of(1, vi.fn(), new AbortController().signal);
   const begunAt = runtime.now();
   for (const seconds of [60, 80]) {
     await world.settle(
-      room.use(10, async () => undefined),
+      budget.use(10, async () => undefined),
       { deadlineMs: 100_000 },
     );
     expect(Math.floor((runtime.now() - begunAt) / 1_000)).toBe(seconds);
@@ -77,10 +77,10 @@ test('a leader that is stuck in another group waits for a minute, once', async (
 });
 
 test('a leader asks a member that has paused, but only until that has failed to answer', async () => {
-  const { world, runtime, peers, rooms } = member(Infinity);
+  const { world, runtime, peers, budgets } = member(Infinity);
   const compact = vi.fn();
-  const room = rooms.of(1, compact, new AbortController().signal);
-  const step = () => world.settle(room.use(10, async () => undefined));
+  const budget = budgets.of(1, compact, new AbortController().signal);
+  const step = () => world.settle(budget.use(10, async () => undefined));
   peers.call.mockImplementation(() => delay(runtime, 2_000).then(() => ({ fits: true, isTight: true })));
   await step();
   expect(compact).toHaveBeenCalledOnce();

@@ -1,11 +1,14 @@
+// An erasure rewrites states, and their old values count for the quota until they are compacted. A quota that is full
+// for a moment refuses writes until a tenth of it is free, which may be never. So before each step, a leader claims the
+// space on all replicas of its group.
 import { type MemberServices, Semaphore } from '@flotilla/cluster/internal';
 import type { ErrorCode } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
-import type { RewritingRoom } from '../state-machine/call-handler.js';
-import { CLAIM_ROOM, type ClaimAnswer, type RoomClaim } from './erasure-requests.js';
-import { RoomClaims } from './room-claims.js';
+import type { RewriteBudget } from '../state-machine/call-handler.js';
+import { CLAIM_QUOTA, type ClaimAnswer, type QuotaClaim } from './erasure-requests.js';
+import { QuotaClaims } from './quota-claims.js';
 
 /** A step takes this part of the quota, and at most that many bytes. */
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
@@ -20,17 +23,14 @@ const READ_PAUSE_MS_MAX = 3_200;
 /** A step is given up after this many refusals that no other leader has caused. */
 const REFUSALS_MAX = 3;
 
-/**
- * Lets the groups of a node take turns at rewriting, each with room on all its replicas. A quota that is filled for a
- * moment refuses writes until a tenth of it is free, which may be never.
- */
-export class RewritingRooms {
+/** Lets the groups of a node take turns at rewriting, each within the quota of all its replicas. */
+export class RewriteBudgets {
   readonly #context: EndpointContext;
   readonly #services: MemberServices | undefined;
   readonly #stopped: AbortSignal;
-  readonly #claims: RoomClaims;
+  readonly #claims: QuotaClaims;
   readonly #oneAtATime = new Semaphore(1);
-  /** When a leader last claimed room on this node. */
+  /** When a leader last claimed space on this node. */
   #askedAt = -Infinity;
   /** The members that have not answered this node's last claim. */
   readonly #silent = new Set<number>();
@@ -39,14 +39,14 @@ export class RewritingRooms {
     this.#context = context;
     this.#services = services;
     this.#stopped = stopped;
-    this.#claims = new RoomClaims(context.groups.quota, context.runtime);
-    services?.serveRequests(CLAIM_ROOM, async (claim) => this.#answer(claim, () => this.#catchUp(claim.group)));
+    this.#claims = new QuotaClaims(context.groups.quota, context.runtime);
+    services?.serveRequests(CLAIM_QUOTA, async (claim) => this.#answer(claim, () => this.#catchUp(claim.group)));
   }
 
   /** @param compact Frees all history of the group */
-  of(group: number, compact: () => Promise<void>, signal: AbortSignal): RewritingRoom {
+  of(group: number, compact: () => Promise<void>, signal: AbortSignal): RewriteBudget {
     const { groups, runtime } = this.#context;
-    const use: RewritingRoom['use'] = async (bytes, rewrite) => {
+    const use: RewriteBudget['use'] = async (bytes, rewrite) => {
       for (let refusals = 0; ; await delay(runtime, PAUSE_MS * (1 + runtime.random()), signal)) {
         const answers = await this.#claim({ group, bytes, hasWritten: false });
         const isGranted = answers.every(({ fits }) => fits);
@@ -70,12 +70,12 @@ export class RewritingRooms {
     };
   }
 
-  #answer(claim: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
+  #answer(claim: QuotaClaim, catchUp?: () => Promise<void>): ClaimAnswer {
     const { groups, runtime } = this.#context;
     if (groups.quota.lowestLimit === Infinity) return this.#claims.answer(claim);
     // The quota may still lack writes from before the erasure, in any group. Later steps need not wait for all groups.
     if (runtime.now() - this.#askedAt >= FIRST_CLAIM_MS)
-      this.#claims.keepAllRoom(groups.groups(), (group) => this.#catchUp(group));
+      this.#claims.grantNothingUntilCaughtUp(groups.groups(), (group) => this.#catchUp(group));
     this.#askedAt = runtime.now();
     return this.#claims.answer(claim, catchUp);
   }
@@ -94,7 +94,7 @@ export class RewritingRooms {
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */
-  async #claim(claim: RoomClaim): Promise<ClaimAnswer[]> {
+  async #claim(claim: QuotaClaim): Promise<ClaimAnswer[]> {
     const { node } = this.#context;
     const peers = node.mayUse(FeatureLevel.erasure) ? this.#services?.peers : undefined;
     const own = this.#answer(claim);
@@ -104,7 +104,7 @@ export class RewritingRooms {
     const mayAnswer = (id: number): boolean => peers.isAlive(id) || (peers.isReachable(id) && !this.#silent.has(id));
     const ask = async (id: number): Promise<ClaimAnswer> => {
       this.#silent.add(id);
-      const answer = await peers.call(id, CLAIM_ROOM, claim, { timeoutMs: ANSWER_MS });
+      const answer = await peers.call(id, CLAIM_QUOTA, claim, { timeoutMs: ANSWER_MS });
       this.#silent.delete(id);
       return answer;
     };

@@ -12,18 +12,18 @@ export interface Claim {
   isGranted: boolean;
 }
 
-interface Room {
+interface MemberSpace {
   /** Undefined if the member may not measure its disk. */
   readonly freeBytes: number | undefined;
   /** Those of the large changes that it leads. */
   readonly claims: readonly Claim[];
 }
 
-const ASK_ROOM: RequestKind<undefined, Room> = {
-  id: RequestId.TenantRoom,
+const ASK_SPACE: RequestKind<undefined, MemberSpace> = {
+  id: RequestId.TenantFreeSpace,
   name: 'ask for the free space beside tenants',
   question: nothing,
-  answer: struct<Room>({
+  answer: struct<MemberSpace>({
     freeBytes: optional(varint),
     claims: list(struct<Claim>({ members: list(varint), bytes: varint, isGranted: flag })),
   }),
@@ -41,7 +41,7 @@ const EXHAUSTED_BYTES = 8 * 1_048_576;
 const IDLE_MS = 30_000;
 
 /** Knows the free space of this member and the others. A change reaches all replicas, so it must fit on each. */
-export class MemberRoom {
+export class FreeSpace {
   /** Those of the large changes that this member leads, and has not committed yet. */
   readonly claims: Set<Claim> = new Set();
   readonly #member: TenantMember;
@@ -55,7 +55,7 @@ export class MemberRoom {
 
   constructor(member: TenantMember) {
     this.#member = member;
-    (servicesOf(member.node) as MemberServices).serveRequests(ASK_ROOM, () => this.#ownRoom());
+    (servicesOf(member.node) as MemberServices).serveRequests(ASK_SPACE, () => this.#ownSpace());
   }
 
   /**
@@ -76,7 +76,7 @@ export class MemberRoom {
     return (this.#ownFreeBytes - RESERVE_BYTES) / 4;
   }
 
-  /** Whether each of these members has room for its share of the claims. */
+  /** Whether each of these members has space for its share of the claims. */
   fits(members: readonly number[], claims: readonly Claim[]): boolean {
     return members.every((member) => {
       const bytes = claims.reduce((sum, claim) => sum + (claim.members.includes(member) ? claim.bytes : 0), 0);
@@ -119,13 +119,13 @@ export class MemberRoom {
 
   /**
    * A tenant cannot even read before it has its migrations, and a delete may have to add pages. So both may use half of
-   * the reserve, and all the room of a minority.
+   * the reserve, and all the space of a minority.
    */
   mayUseReserve(group: number): boolean {
     const { members } = this.#member.node.groupStatus(group);
-    const hasRoom = (id: number): boolean => this.leastFreeBytes([id]) >= RESERVE_BYTES / 2;
+    const hasSpace = (id: number): boolean => this.leastFreeBytes([id]) >= RESERVE_BYTES / 2;
     const answering = members.filter((id) => this.#freeBytes.has(id));
-    return answering.every(hasRoom) || 2 * answering.filter(hasRoom).length > members.length;
+    return answering.every(hasSpace) || 2 * answering.filter(hasSpace).length > members.length;
   }
 
   logged(bytes: number): void {
@@ -147,20 +147,20 @@ export class MemberRoom {
     const { node, runtime } = this.#member;
     const peers = peersOf(node);
     const written = this.#writtenBytes;
-    const ask = async (member: number): Promise<Room & { readonly member: number }> => {
+    const ask = async (member: number): Promise<MemberSpace & { readonly member: number }> => {
       const isOwn = peers === undefined || member === node.nodeId;
-      const room = await (isOwn ? this.#ownRoom() : peers.call(member, ASK_ROOM, undefined, { timeoutMs: ASK_MS }));
-      return { ...room, member };
+      const space = await (isOwn ? this.#ownSpace() : peers.call(member, ASK_SPACE, undefined, { timeoutMs: ASK_MS }));
+      return { ...space, member };
     };
     const answers = await Promise.allSettled([node.nodeId, ...(peers?.connected() ?? [])].map(ask));
-    const rooms = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
-    this.#freeBytes = new Map(rooms.map(({ member, freeBytes = Infinity }) => [member, freeBytes]));
+    const spaces = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+    this.#freeBytes = new Map(spaces.map(({ member, freeBytes = Infinity }) => [member, freeBytes]));
     this.#writtenBytes = Math.max(0, this.#writtenBytes - written);
     this.#measuredAt = runtime.now();
-    return rooms.flatMap(({ claims }) => claims);
+    return spaces.flatMap(({ claims }) => claims);
   }
 
-  async #ownRoom(): Promise<Room> {
+  async #ownSpace(): Promise<MemberSpace> {
     const { node, disk, replicas } = this.#member;
     const claims = Array.from(this.claims, (claim) => ({ ...claim }));
     for (const { group, large } of replicas.all()) {

@@ -46,6 +46,20 @@ test('a command that cannot be interrupted fails once nobody waits for it, and d
   expect((await client.admin.erase()).missed).toHaveLength(1);
 });
 
+test('a tenant that an abandoned thread keeps open goes on, also once it is too large to be copied', async () => {
+  const { start, connect } = await tenantMembers(1, 1);
+  await start(0);
+  const { tenants } = await connect();
+  const victim = tenants.of('victim', PATIENT);
+  await victim.grow(30 * 2 ** 20);
+  await victim.count();
+  // Calls that come one at a time all run in the first thread.
+  await expect(tenants.of('careless', { timeoutMs: 2_000 }).spin()).rejects.toMatchObject({ code: 'Timeout' });
+  await tenants.of('careless', PATIENT).add('after the thread was abandoned');
+  for (let step = 0; step < 3; step++) await victim.grow(5 * 2 ** 20);
+  expect(await victim.count()).toBe(4);
+});
+
 test.for([10, 3_000])('a stale query sees one moment of a tenant with %d rows, while commands go on', async (rows) => {
   const { start, connect } = await tenantMembers(1, 1);
   await start(0);

@@ -3,7 +3,7 @@
 // Running tenants on a member.
 export { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, NO_FILE } from './format/change-encoder.js';
 export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './format/page-sums.js';
-export { damagedTenant, noSpace, tenantName } from './format/tenant-errors.js';
+export { damagedTenant, lockedTenant, noSpace, tenantName } from './format/tenant-errors.js';
 export { writePages } from './files/write-pages.js';
 export { noteChecksums } from './files/received-file.js';
 export { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './erasure/full-text-calls.js';

@@ -5,6 +5,7 @@ import {
   type ChangedFile,
   CHECKSUM_BYTES,
   damagedTenant,
+  lockedTenant,
   type FileShape,
   NO_FILE,
   noteChecksums,
@@ -72,7 +73,8 @@ export class OpenTenant implements Disposable {
     try {
       this.#scratch = open(this.mayBeCopied ? 'fail' : 'wait');
     } catch (error) {
-      if (!this.mayBeCopied || resultCodeOf((error as Error).cause) !== SQLITE_BUSY) throw error;
+      if (resultCodeOf((error as Error).cause) !== SQLITE_BUSY) throw error;
+      if (!this.mayBeCopied) throw lockedTenant(paths.file);
       this.#scratch = open('copy');
       this.#copiedBytes = this.#shape.pages * PAGE_BYTES;
     }

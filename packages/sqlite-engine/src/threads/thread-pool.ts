@@ -1,6 +1,5 @@
 import { invalidConfig, notReady, shutdown } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
-import { BoundedCache } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Run, RunWatch } from '@flotilla/tenants/internal';
 import type { ThreadCounts } from '../member-limits.js';
@@ -19,7 +18,7 @@ const WATCH_MS = { every: 250, interrupt: 1_000, giveUp: 10_000 };
 const LONG_MS = 2_000;
 /** After a thread has failed to start, no other is tried for this long (ms). */
 const RETRY_MS = 10_000;
-/** So many tenants are known by the thread that has them open. To forget one costs at most a copy of its file. */
+/** So many tenants are known by the thread that has them open. That thread must close one that is forgotten. */
 const HOMES_MAX = 1_024;
 
 type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs' | 'openMax' | 'share'>;
@@ -67,8 +66,8 @@ export class ThreadPool {
   readonly #waiting = new Map<string, Waiting[]>();
   /** The names whose last run was slow. */
   readonly #slow = new Set<string>();
-  /** By path. */
-  readonly #homes = new BoundedCache<string | undefined, Slot>(HOMES_MAX);
+  /** By path, in the order of their last runs. */
+  readonly #homes = new Map<string | undefined, Slot>();
   #openMax = 0;
   readonly #held = new HeldChanges(() => this.#assign());
   readonly #startedAtMs = systemRuntime.wallClock() + 1;
@@ -128,7 +127,7 @@ export class ThreadPool {
       if (home !== undefined && home !== slot) home.thread.tell({ kind: 'release', path: job.path as string });
       this.#homes.delete(job.path);
       const answer = await thread.ask<RunAnswer>(job.question);
-      if (answer.isKept) this.#homes.set(job.path, slot);
+      if (answer.isKept) this.#noteHome(job.path, slot);
       const uncount = this.#held.add(job.name, answer);
       isOpen = hasMoreChunks(answer);
       const end = (): void => {
@@ -142,6 +141,13 @@ export class ThreadPool {
     } finally {
       if (!isOpen) this.#free(slot);
     }
+  }
+
+  #noteHome(path: string | undefined, slot: Slot): void {
+    if (this.#homes.set(path, slot).size <= HOMES_MAX) return;
+    const [oldest, { thread }] = this.#homes.entries().next().value as [string, Slot];
+    this.#homes.delete(oldest);
+    thread.tell({ kind: 'release', path: oldest });
   }
 
   release(path: string): void {

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import { NO_KEY } from './tenant-record.js';
 
@@ -10,6 +10,16 @@ export function tenantName(key: string): string {
 export function damagedTenant(key: string, path: string, reason: string): FlotillaError<'StorageCorrupt'> {
   const message = `the file of ${tenantName(key)} is damaged: ${reason}`;
   return new FlotillaError('StorageCorrupt', { message, details: { path, offset: 0, reason }, outcome: 'definite' });
+}
+
+/** Another thread has the file open, and may never close it. */
+export function lockedTenant(path: string): FlotillaError<'StorageFailed'> {
+  const message = `another thread of this member has locked ${path}`;
+  return new FlotillaError('StorageFailed', { message, details: { operation: 'lock', path }, outcome: 'definite' });
+}
+
+export function isLockedTenant(error: unknown): boolean {
+  return isFlotillaError(error, 'StorageFailed') && error.details.operation === 'lock';
 }
 
 /** @param used With `limit`, in bytes */

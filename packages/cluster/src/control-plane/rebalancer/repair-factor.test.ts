@@ -20,6 +20,6 @@ test.each([
   ['those of one that is only down', { dead: [] }, 1],
   ['groups of up to 8 MiB', { mib: 8 }, 4],
   ['large groups', { mib: 100 }, 1],
-  ['few groups', { groups: 31 }, 1],
+  ['few groups', { groups: 15 }, 1],
   ['a limit that the operator has chosen', { settings: { rebalanceMovesMax: 2 } }, 1],
 ])('the factor for %s', (_, cluster, expected) => expect(factor(cluster)).toBe(expected));

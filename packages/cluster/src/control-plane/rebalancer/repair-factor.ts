@@ -6,7 +6,7 @@ import type { NodeLoad } from './node-load.js';
 import type { RebalanceSettings } from './rebalance-settings.js';
 
 /** In a cluster with so many groups, small ones count as one move up to this size and this number. */
-const REPAIR = { groupsMin: 32, bytesPerMove: 32 * 1_048_576, factorMax: 16 };
+const REPAIR = { groupsMin: 16, bytesPerMove: 32 * 1_048_576, factorMax: 16 };
 
 /** See `SweepFindings`. */
 interface Findings {

@@ -15,6 +15,29 @@ async function served(httpApi: 'local' | 'token', options: object = {}) {
 }
 
 test.skipIf(findChromium() === undefined)(
+  'the console shows the servers of 64 groups on its first screen, the disk, and the rows of a tenant as text',
+  async () => {
+    const { http, tenants } = await served('local', { numGroups: 64 });
+    await tenants.of('acme').add(MARKUP);
+    await tenants.of('acme').fill(30);
+    await using browser = await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] });
+    const page = await browser.newPage({ viewport: { width: 1_280, height: 800 } });
+    await page.goto(`${http}/console`);
+    const servers = await page.getByRole('region', { name: 'Servers' }).boundingBox();
+    expect(servers!.y + servers!.height).toBeLessThan(800);
+    await page.getByRole('link', { name: 'Tenants' }).click();
+    await page.getByRole('region', { name: 'Disk' }).waitFor();
+    await page.getByRole('button', { name: 'Open' }).click();
+    await page.getByText('Rows 1 to 20').waitFor();
+    expect([await page.getByText(MARKUP).count(), await page.locator('img').count()]).toEqual([1, 0]);
+    await page.getByRole('button', { name: 'Next' }).click();
+    await page.getByText('Rows 21 to 31').waitFor();
+    await page.getByRole('button', { name: 'flotilla_migrations' }).click();
+    await page.getByText('CREATE TABLE calls').waitFor();
+  },
+);
+
+test.skipIf(findChromium() === undefined)(
   'the console lists, copies out, replaces, removes and backs up tenants',
   async () => {
     const { http, tenants, at, output } = await served('local');
@@ -83,7 +106,7 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
   const file = await (await send(reader, 'GET tenant?key=a')).blob();
   const statuses = async (token: string): Promise<number[]> => {
     const answers = [];
-    for (const request of ['GET tenants', 'GET tenant?key=a', 'PUT tenant?key=b', 'DELETE tenant?key=b', 'GET backup'])
+    for (const request of ['GET tenants', 'GET tenant/rows?key=a', 'GET tenant?key=a', 'PUT tenant?key=b', 'DELETE tenant?key=b', 'GET backup'])
       answers.push(await send(token, request, request.startsWith('PUT') ? file : null));
     return answers.map(({ status }) => status);
   };
@@ -119,7 +142,7 @@ test.each(['HTTP', 'a client that then closes'])('backups that are left free the
   expect((await fetch(`${http}/v1/tenant?key=a`)).status).toBe(200);
 });
 
-test('a backup whose client closes under it keeps only one place, however many large tenants wait', async () => {
+test('a backup whose client closes under it keeps only one slot, however many large tenants wait', async () => {
   const { http, tenants, addresses } = await served('local', { numGroups: 1 });
   for (const key of 'abcdefgh') await tenants.of(key, PATIENT).fill(20_000);
   for (let closed = 0; closed < 12; closed++) {

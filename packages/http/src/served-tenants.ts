@@ -9,6 +9,12 @@ export interface ServedTenants {
     readonly limit: number;
     readonly cursor: string | undefined;
   }): Promise<object>;
+  /** A page of one table. Undefined if the tenant does not exist. */
+  rows(
+    key: string | undefined,
+    question: { readonly table: string | undefined; readonly offset: number; readonly limit: number },
+    signal: AbortSignal,
+  ): Promise<object | undefined>;
   /** Undefined if the tenant does not exist. */
   copyOut(
     key: string | undefined,

@@ -40,6 +40,7 @@ export {
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
 export { checkTenantKey, headOfTenant, NO_KEY } from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant } from './orders/tenant-orders.js';
+export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './orders/tenant-rows.js';
 export { vacuumTenant } from './orders/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-facts.js';
 

@@ -7,12 +7,13 @@ import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@f
 import { type Deploys, needsNewerRelease, type NewerRelease } from './deploys/deploys.js';
 import { RELEASE_IDS_FROM } from './deploys/release.js';
 import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
+import { tenantName } from './format/tenant-errors.js';
 import { tenantOfHead } from './format/tenant-record.js';
 import type { ClientCopies } from './healing/client-copies.js';
 import type { CopySource } from './healing/copy-source.js';
 import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
-import { endingOnce, type TenantAddress, type ReadJob } from './leader/jobs.js';
+import { endingOnce, type TenantAddress, readJobOf } from './leader/jobs.js';
 import type { TenantQueues } from './leader/tenant-queues.js';
 import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
@@ -20,6 +21,7 @@ import type { QueriesOnCopies } from './leader/queries-on-copies.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
 import { WRITE_ORDER } from './orders/order-formats.js';
+import { READ_ROWS } from './orders/tenant-rows.js';
 import type { TenantMember } from './tenant-member.js';
 
 export interface RequestParts {
@@ -80,6 +82,7 @@ export class TenantRequests {
         request.defer();
         return answerWith(this.#parts.walks.progress(address.group, first.name));
       case 'tenant':
+        if (first.name === READ_ROWS) return this.#readRows(request, address, first);
         return answerWith(this.#copyStep(address, first));
       case 'found':
         if (first.name === STATE_CALL.name) throw noStateInTenants();
@@ -113,25 +116,13 @@ export class TenantRequests {
     if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
     const refusal = runs.stuck.refusalOf(address.key, call);
     if (refusal !== undefined) throw refusal;
-    const { answer, fail } = endingOnce({ ...request, session: undefined });
-    const isWanted = (): boolean => {
-      try {
-        request.store();
-        return true;
-      } catch (error) {
-        fail(error);
-        return false;
-      }
-    };
-    const job: ReadJob = {
-      caller,
-      calls: [call],
-      given: newer?.given,
-      isWanted,
-      answer: (outcome) => answer(outcome as Uint8Array),
-      fail,
-    };
-    this.#parts.onCopies.read(address, job, request.isStale);
+    this.#parts.onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given }, request.isStale);
+  }
+
+  #readRows(request: QueryRequest, address: TenantAddress, call: Call): void {
+    if (this.#member.replicas.require(address.group).directory.get(address.key) === undefined)
+      throw invalidArgument('key', `${tenantName(address.key)} does not exist`);
+    this.#parts.queues.read(address, { ...readJobOf(request, call), caller: undefined, needsNoSchema: true });
   }
 
   #canRun(kind: 'commands' | 'queries', call: Call, newer: NewerRelease | undefined): boolean {

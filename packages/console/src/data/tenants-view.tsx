@@ -4,6 +4,7 @@ import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
 import { Field, Listing, type Page, type Search } from './listing.js';
 import { printable, sizeText } from './shown-text.js';
+import { TenantView } from './tenant-view.js';
 
 /** As the HTTP API lists it. */
 interface Tenant {
@@ -23,6 +24,7 @@ const SAVE_MS = 60_000;
 export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readonly hasToken: boolean }): VNode {
   const [step, setStep] = useState<{ readonly text: string; readonly state: 'running' | 'done' | 'failed' }>();
   const [steps, setSteps] = useState(0);
+  const [opened, open] = useState<Tenant>();
   const act: Act = (doing, work) => {
     setStep({ text: `${doing}…`, state: 'running' });
     void work()
@@ -44,9 +46,15 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
     <Table
       of="figures"
       titles={['Tenant', 'Size', 'Migrations', 'Changed', 'Actions']}
-      rows={tenants.map((tenant) => rowOf(tenant, api, act))}
+      rows={tenants.map((tenant) => rowOf(tenant, api, act, () => open(tenant)))}
     />
   );
+  if (opened !== undefined) {
+    const title = opened.key === null ? 'The tenant without a key' : printable(opened.key);
+    return (
+      <TenantView api={api} tenant={{ key: opened.key ?? undefined }} title={title} close={() => open(undefined)} />
+    );
+  }
   return (
     <fieldset class="tenants" disabled={step?.state === 'running'}>
       {step === undefined ? null : (
@@ -81,7 +89,12 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
   );
 }
 
-function rowOf({ key, bytes, migrations, changedAtMs }: Tenant, api: ApiReader, act: Act): (VNode | string)[] {
+function rowOf(
+  { key, bytes, migrations, changedAtMs }: Tenant,
+  api: ApiReader,
+  act: Act,
+  open: () => void,
+): (VNode | string)[] {
   const [name, query] = [nameOf(key), { key: key ?? undefined }];
   const copyOut = async (): Promise<string> => {
     const href = URL.createObjectURL(await (await api.send('GET', 'tenant', query)).blob());
@@ -99,6 +112,9 @@ function rowOf({ key, bytes, migrations, changedAtMs }: Tenant, api: ApiReader, 
     String(migrations),
     new Date(changedAtMs).toLocaleString(),
     <span class="actions">
+      <button type="button" class="link" onClick={open}>
+        Open
+      </button>
       <button type="button" class="link" onClick={() => act(`Copying ${name} out`, copyOut)}>
         Copy out
       </button>

@@ -17,7 +17,8 @@ export type ConsoleStatus = Pick<
   readonly version: string;
   readonly uptimeMs: number;
   /** Set if the server runs typed machines, or has tenants. */
-  readonly machines?: { readonly tenants?: object };
+  readonly machines?: { readonly tenants?: { readonly isDiskLow: boolean } };
+  readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number } | null;
   readonly memory?: {
     readonly state: 'room' | 'low' | 'exceeded';
     readonly quotas: readonly { readonly quota: string; readonly used: number; readonly limit: number }[];

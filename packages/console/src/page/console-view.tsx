@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { DataView } from '../data/data-view.js';
+import { DiskView } from '../data/disk-view.js';
 import { ApplicationCard } from '../data/machine-totals.js';
 import { MemoryView } from '../data/memory-view.js';
 import { sizeText } from '../data/shown-text.js';
@@ -54,7 +55,9 @@ export function ConsoleView(): VNode {
   };
   const period = Math.floor(timeMs / COUNT_EVERY_MS);
   const status = data?.status;
-  const hasTenants = status?.machines?.tenants !== undefined;
+  const tenants = status?.machines?.tenants;
+  const hasTenants = tenants !== undefined;
+  const disk = tenants && status?.disk && <DiskView disk={status.disk} isLow={tenants.isDiskLow} />;
   return (
     <>
       <header>
@@ -73,7 +76,7 @@ export function ConsoleView(): VNode {
         {tab === 'cluster' ? null : (
           <>
             <DataView {...{ tab, token, setToken, chosen, period }} choose={chooseMachine} />
-            {status?.memory === undefined ? null : <MemoryView memory={status.memory} />}
+            {tab === 'tenants' ? disk : status?.memory && <MemoryView memory={status.memory} />}
           </>
         )}
         {status === undefined || tab !== 'cluster' ? null : (
@@ -91,14 +94,15 @@ export function ConsoleView(): VNode {
               </div>
               <Groups status={status} shown={group} show={showGroup} />
             </div>
+            <div class="pair">
+              <Servers status={status} metrics={data?.metrics ?? []} />
+              <Requests before={earlier} now={data?.metrics ?? []} />
+            </div>
+            {disk}
             <Moves status={status} />
             <div class="card">
               <h2>Group {group} in the last minutes</h2>
               <TimeLine {...{ record: recorder.record, timeMs, group, choose }} pxPerMs={PX_PER_MS} />
-            </div>
-            <div class="pair">
-              <Servers status={status} metrics={data?.metrics ?? []} />
-              <Requests before={earlier} now={data?.metrics ?? []} />
             </div>
           </>
         )}
@@ -208,7 +212,7 @@ function Groups(props: {
     </>,
   ]);
   return (
-    <section class="card" aria-label="Groups">
+    <section class="card groups" aria-label="Groups">
       {groups.length === total ? null : (
         <p class="note">
           {groups.length} of {total} groups, the troubled and the busy ones first.{' '}

@@ -40,6 +40,32 @@ const list = route({
   },
 });
 
+const rows = route({
+  id: 'getTenantRows',
+  method: 'GET',
+  path: '/v1/tenant/rows',
+  summary: 'Reads a page of one table of a tenant, as text.',
+  input: v.strictObject({
+    key: KEY,
+    table: optional(NOT_EMPTY, 'Default: the first by name.'),
+    offset: optional(integer(0), 'How many rows to skip.'),
+    limit: PAGING.limit,
+  }),
+  answer: v.object({
+    tables: v.array(v.string()),
+    table: v.nullable(v.string()),
+    columns: v.array(v.string()),
+    rows: described(v.array(v.array(v.nullable(v.string()))), 'A blob is an SQL literal. A long value is cut.'),
+    hasMore: v.boolean(),
+  }),
+  async run(call) {
+    const { key, table, offset = 0, limit = NAMES_MAX } = call.input;
+    const page = await tenantsFor(call, 'read').rows(key, { table, offset, limit }, call.request.signal);
+    if (page === undefined) throw new Refusal(404, 'NotFound', 'no such tenant');
+    return jsonReply(page);
+  },
+});
+
 const copyOut = route({
   id: 'getTenant',
   method: 'GET',
@@ -115,7 +141,7 @@ const backup = route({
   },
 });
 
-export const TENANT_ROUTES: readonly Route[] = [list, copyOut, replace, remove, backup];
+export const TENANT_ROUTES: readonly Route[] = [list, rows, copyOut, replace, remove, backup];
 
 /** A token needs the right that would let it read or overwrite all instances of all machines. */
 function tenantsFor({ tenants, visitor: { gate } }: Call, verb: 'read' | 'write'): ServedTenants {

@@ -11,6 +11,7 @@ import { storageError } from '@flotilla/storage-node/internal';
 import {
   checkTenantKey,
   factsOfTenant,
+  rowsOfTenant,
   tenantPage,
   UPLOAD_BYTES_PER_LIMIT,
   writeTenants,
@@ -44,6 +45,10 @@ export function servedTenants(
     fileBytesMax: UPLOAD_BYTES_PER_LIMIT * tenantBytesMax,
     page: (options) => tenantPage(client, options),
     remove: (key) => client.machine().remove(key),
+    async rows(given, question, signal) {
+      const key = checkTenantKey(given);
+      return (await factsOfTenant(client, key)) && (await rowsOfTenant(parts, key, question, { signal }));
+    },
     async copyOut(given, signal) {
       const key = checkTenantKey(given);
       if ((await factsOfTenant(client, key)) === undefined) return undefined;

@@ -1,7 +1,6 @@
 // Removes the words of deleted rows from full-text indexes (sqlite.org/fts5.html, sections 6.9 and 6.12).
-import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from '@flotilla/tenants/internal';
 import { hasExternalContent } from '../connection/node-sqlite.js';
-import type { Database, SqlFunctions } from '../database-api.js';
+import type { Database } from '../database-api.js';
 
 const VIRTUAL_TABLES = "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
 const FULL_TEXT = /\bUSING\s*["'`[]?fts[345]\b/i;
@@ -13,11 +12,14 @@ interface Index {
   readonly sql: string;
 }
 
-/** The functions that each member has beside those of its program. No caller can name them. */
-export const OWN_FUNCTIONS: SqlFunctions = {
-  [HAS_FULL_TEXT.name]: (db) => indexesOf(db).length > 0,
-  [PURGE_FULL_TEXT.name]: (db) => indexesOf(db).flatMap((index) => (purge(db, index) ? [] : [index.name])),
-};
+export function hasFullText(db: Database): boolean {
+  return indexesOf(db).length > 0;
+}
+
+/** Returns the names of the indexes that may still have deleted words. */
+export function purgeFullText(db: Database): string[] {
+  return indexesOf(db).flatMap((index) => (purge(db, index) ? [] : [index.name]));
+}
 
 function indexesOf(db: Database): Index[] {
   return db

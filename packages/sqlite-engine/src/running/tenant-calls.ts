@@ -4,7 +4,16 @@ import { invalidArgument, shown } from '@flotilla/errors/internal';
 import { decodeValue, endlessCall, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { endedCall, NO_KEY, PAGE_BYTES, type RunOrder, type SizeLimit } from '@flotilla/tenants/internal';
+import {
+  endedCall,
+  HAS_FULL_TEXT,
+  NO_KEY,
+  PAGE_BYTES,
+  PURGE_FULL_TEXT,
+  READ_ROWS,
+  type RunOrder,
+  type SizeLimit,
+} from '@flotilla/tenants/internal';
 import type { CommandWrites, RunTarget } from '../commands/function-run.js';
 import { runFunction } from '../commands/run-function.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
@@ -12,9 +21,17 @@ import type { PlainConnection } from '../connection/plain-connection.js';
 import type { Database, SqlFunctions } from '../database-api.js';
 import { whileChecking } from '../connection/recursion-check.js';
 import { boundedRows } from './bounded-rows.js';
-import { OWN_FUNCTIONS } from './full-text-purge.js';
+import { hasFullText, purgeFullText } from './full-text-purge.js';
 import { aboveLimit, pagesNearLimit } from './size-limit.js';
+import { readRows } from './table-rows.js';
 import { TenantWrites } from './tenant-writes.js';
+
+/** The functions that each member has beside those of its program. No caller can name them. */
+const OWN_FUNCTIONS: SqlFunctions = {
+  [HAS_FULL_TEXT.name]: hasFullText,
+  [PURGE_FULL_TEXT.name]: purgeFullText,
+  [READ_ROWS]: readRows,
+};
 
 /** The functions of a program. */
 export interface TenantFunctions {

@@ -1,5 +1,6 @@
 // What waits in the queue of a tenant.
-import type { CallRequest } from '@flotilla/kv/internal/endpoint';
+import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
+import type { Call } from '@flotilla/protocol/internal';
 import type { CallsOfRequest, LoadOrder, MigrationOrder } from './runner.js';
 
 /** A query, or without calls the order to bring the tenant up to date. */
@@ -51,4 +52,19 @@ export function endingOnce({ session, answer, fail }: WriteJob['request'], ended
       ended?.();
     };
   return { session, answer: once(answer), fail: once(fail) };
+}
+
+/** The job for a query. It is no longer wanted once its request is cancelled. */
+export function readJobOf(request: QueryRequest, call: Call): Omit<ReadJob, 'caller'> {
+  const { answer, fail } = endingOnce({ ...request, session: undefined });
+  const isWanted = (): boolean => {
+    try {
+      request.store();
+      return true;
+    } catch (error) {
+      fail(error);
+      return false;
+    }
+  };
+  return { calls: [call], isWanted, answer: (outcome) => answer(outcome as Uint8Array), fail };
 }

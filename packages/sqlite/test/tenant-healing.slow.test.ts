@@ -4,7 +4,8 @@ import type { Socket } from 'node:net';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { until } from '@flotilla/fleet';
 import { copyOfTenant } from '@flotilla/tenants/internal';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { TransferRoom } from '../../cluster/src/host/snapshot/transfer-room.js';
 import { tenantCluster } from './tenant-cluster.js';
 
 const PATIENT = { timeoutMs: 100_000 };
@@ -114,12 +115,16 @@ test('a member that returns gets only the tenants that have changed, and none of
   const note = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket);
   subscribe('net.server.socket', note);
   onTestFinished(() => void unsubscribe('net.server.socket', note));
+  const spaceChecks = vi.spyOn(TransferRoom.prototype, 'check');
   await start(2);
   await until('it has caught up', () => ['idle', 'new', ...changed].every((key) => areEqual(filesOf(key))));
   await until('it has no removed tenant', () => filesOf('removed').length === 0);
   // The changed files take 640 KiB, and the idle one over 4 MiB.
   const bytes = sockets.reduce((sum, { bytesRead, bytesWritten }) => sum + bytesRead + bytesWritten, 0);
   expect([bytes > 10_000, bytes < 200_000]).toEqual([true, true]);
+  // It has made sure of the space for the files, and not only for the packed snapshot.
+  const [[, spaceBytes = 0] = []] = spaceChecks.mock.calls;
+  expect([spaceBytes > 640 * 1_024, spaceBytes < 2 ** 20]).toEqual([true, true]);
 });
 
 test('if all copies are damaged, none replaces another, only that tenant stops, and a file can replace it', async () => {

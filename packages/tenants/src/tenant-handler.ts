@@ -198,7 +198,6 @@ async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> 
     void parts.deploys.refresh();
     parts.queues.shorten();
     fitness.check();
-    parts.runs.checks.checkAhead();
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();

@@ -26,8 +26,10 @@ export interface RunningAhead {
  * base serves any replica with that base or a higher one.
  */
 export interface PartialSnapshots {
-  /** Asks a peer. Never rejects: the base of one that does not answer is 0. */
+  /** Asks a peer. Rejects if it does not answer, since a full snapshot may cost far more than another attempt. */
   baseOf(peer: number): Promise<number>;
+  /** About how much disk a peer needs to restore a snapshot since that base. */
+  restoredBytes(base: number): number;
   /** While `pin` runs, the machine's `snapshot` gives one since that base. */
   since<T>(base: number, pin: () => T): T;
 }

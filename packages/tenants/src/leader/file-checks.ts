@@ -13,16 +13,6 @@ import type { Run } from './runner.js';
 
 /** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
 const AWAITED_CHECK_PAGES_MAX = 65_536;
-/** A tenant with this many changes between two rounds of upkeep is busy. */
-const BUSY_CHANGES = 2;
-/** A follower checks a busy tenant this often. The check counts until the tenant has been quiet for that long (ms). */
-const AHEAD_MS = { every: 60_000, quiet: 4_000 };
-
-/** A check that a follower has made ahead. */
-interface EarlyCheck {
-  readonly checkedAt: number;
-  busyAt: number;
-}
 
 /** Starts runs only on files that are neither damaged nor locked. */
 export class FileChecks {
@@ -30,7 +20,6 @@ export class FileChecks {
   readonly #mending: Mending;
   /** The large tenants that this member has used. */
   readonly #used = new WeakMap<TenantReplica, Set<string>>();
-  readonly #early = new WeakMap<TenantReplica, Map<string, EarlyCheck>>();
   /** The paths of the files that an abandoned thread may still have locked. */
   readonly #locked = new Set<string>();
 
@@ -65,30 +54,6 @@ export class FileChecks {
     this.#locked.add(path);
   }
 
-  /**
-   * Has the sweep check the busy tenants of followers, so that their callers need not wait for that after a change of
-   * leader. Call it once a second.
-   */
-  checkAhead(): void {
-    const now = this.#member.runtime.now();
-    for (const replica of this.#member.replicas.all()) {
-      const early = this.#early.get(replica) ?? new Map<string, EarlyCheck>();
-      this.#early.set(replica, early);
-      for (const [key, changes] of replica.largeTenantChanges) {
-        const pages = replica.directory.get(key)?.pages ?? Infinity;
-        if (changes < BUSY_CHANGES || pages > AWAITED_CHECK_PAGES_MAX || this.#used.get(replica)?.has(key)) continue;
-        const last = early.get(key);
-        if (last !== undefined && now < last.checkedAt + AHEAD_MS.every) last.busyAt = now;
-        else {
-          early.set(key, { checkedAt: now, busyAt: now });
-          replica.files.doubt(key);
-        }
-      }
-      replica.largeTenantChanges.clear();
-      for (const [key, { checkedAt }] of early) if (now >= checkedAt + 2 * AHEAD_MS.every) early.delete(key);
-    }
-  }
-
   /** SQLite locks a file and not its name, so an equal file under that name is free. */
   async #unlock({ replica, key, record }: PreparedTenant): Promise<void> {
     const { file } = replica.files.pathsOf(key);
@@ -101,9 +66,7 @@ export class FileChecks {
     const used = this.#used.get(replica) ?? new Set();
     if (used.has(key)) return;
     this.#used.set(replica, used.add(key));
-    const busyAt = this.#early.get(replica)?.get(key)?.busyAt ?? -Infinity;
-    const isCheckedAhead = this.#member.runtime.now() < busyAt + AHEAD_MS.quiet;
-    if (record.pages <= AWAITED_CHECK_PAGES_MAX && !isCheckedAhead) replica.files.doubt(key);
+    if (record.pages <= AWAITED_CHECK_PAGES_MAX) replica.files.doubt(key);
     // It is checked beside its first calls. After a failure, the next pass over all files does it.
     else void Promise.allSettled([this.#mending.check(replica, key, () => turn(this.#member.runtime))]);
   }

@@ -59,11 +59,11 @@ export class TenantRuns {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
   readonly space: FreeSpace;
-  readonly checks: FileChecks;
   readonly queries: QueryHistory = new QueryHistory();
   readonly stuck: StuckCalls = new StuckCalls();
   readonly #member: TenantMember;
   readonly #deploys: Deploys;
+  readonly #checks: FileChecks;
   readonly #limits: SizeLimits;
   /** The last term in which each replica has applied all entries of the earlier ones. */
   readonly #appliedTerms = new WeakMap<TenantReplica, number>();
@@ -76,7 +76,7 @@ export class TenantRuns {
   ) {
     this.#deploys = deploys;
     this.#member = member;
-    this.checks = new FileChecks(member, mending);
+    this.#checks = new FileChecks(member, mending);
     this.space = new FreeSpace(member);
     this.#limits = new SizeLimits(this.space, tenantBytesMax);
     this.proposer = new ChangeProposer(member, this.space);
@@ -195,13 +195,13 @@ export class TenantRuns {
         given.checkBeforeRun();
       },
       threadGivenUp: (call, isStillRunning) => {
-        if (record !== undefined) this.checks.noteLocked(order.paths.file);
+        if (record !== undefined) this.#checks.noteLocked(order.paths.file);
         given.threadGivenUp(call, isStillRunning);
       },
     };
     const begunAt = runtime.now();
     try {
-      const run = await this.checks.run(tenant, () => runner.run({ ...order, ...this.#limits.ofRun(tenant) }, watch));
+      const run = await this.#checks.run(tenant, () => runner.run({ ...order, ...this.#limits.ofRun(tenant) }, watch));
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? notedOf(tenant.wanted) : record;
@@ -252,7 +252,7 @@ export class TenantRuns {
     const { key, replica, record } = tenant;
     invariant(record !== undefined, 'only a tenant that exists is vacuumed');
     const order = { key, paths: replica.files.pathsOf(key), record };
-    const run = await this.checks.run(tenant, () => this.#member.runner.load(order));
+    const run = await this.#checks.run(tenant, () => this.#member.runner.load(order));
     const { migrations, schema } = record;
     return this.#ran(tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
   }

@@ -77,6 +77,14 @@ export class Directory implements Totals {
     else this.byMigrations.set(migrations, count);
   }
 
+  /** The size of the tenants that have changed after a revision of the store. */
+  pagesChangedAfter(revision: number): number {
+    if (revision === 0) return this.pages;
+    let sum = 0;
+    for (const [key, { pages }] of this.all()) if (this.revisionOf(key) > revision) sum += pages;
+    return sum;
+  }
+
   /** How many tenants have fewer migrations than this. */
   countBelow(migrations: number): number {
     return [...this.byMigrations].reduce((sum, [has, count]) => sum + (has < migrations ? count : 0), 0);

@@ -3,6 +3,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 
 const ASK_BASE: RequestKind<number, number> = {
@@ -27,12 +28,12 @@ export class SnapshotBases {
   }
 
   async of(peer: number, group: number): Promise<number> {
-    // A peer that does not answer gets all files.
-    const asked =
-      this.#node &&
-      peersOf(this.#node)
-        ?.call(peer, ASK_BASE, group)
-        .catch(() => 0);
-    return (await asked) ?? 0;
+    try {
+      return (await (this.#node && peersOf(this.#node)?.call(peer, ASK_BASE, group))) ?? 0;
+    } catch (error) {
+      // It does not know the request, and so keeps no files.
+      if (isFlotillaError(error, 'MalformedFrame')) return 0;
+      throw error;
+    }
   }
 }

@@ -5,6 +5,7 @@ import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { TenantFiles } from '../files/tenant-files.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
 import { decodeEntry, isTenantEntry } from '../format/tenant-entry.js';
 import { readCheckpoint, writeCheckpoint } from './checkpoint-file.js';
 import { Directory, NO_TENANTS } from './directory.js';
@@ -80,6 +81,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     if (bases?.mayUse('partialSnapshots') !== true) return undefined;
     return {
       baseOf: (peer) => bases.of(peer, this.#opened().group),
+      restoredBytes: (base) => this.#opened().directory.pagesChangedAfter(base) * PAGE_BYTES,
       since: (base, pin) => {
         this.#base = base;
         try {

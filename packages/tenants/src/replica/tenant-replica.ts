@@ -1,7 +1,6 @@
 import { invariant } from '@flotilla/errors';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
-import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
 import type { Directory } from './directory.js';
 import type { LargeChanges } from './large-changes.js';
@@ -50,8 +49,6 @@ export class TenantReplica {
    * snapshot loses later changes, and the log that could replay them.
    */
   base = 0;
-  /** How often each large tenant has changed since the last round of upkeep. */
-  readonly largeTenantChanges: Map<string, number> = new Map();
   readonly #released: (path: string) => void;
   readonly #watchers = new Map<string, Set<FileWatcher>>();
   #appliedIndex = 0;
@@ -116,7 +113,6 @@ export class TenantReplica {
     const hasItsPages = keptPages === 0 || keptPages === this.directory.get(key)?.pages;
     invariant(hasItsPages, 'a change keeps all pages of the content from which it was computed, or none');
     this.directory.set(key, record);
-    if (record.pages > SMALL_PAGES_MAX) this.largeTenantChanges.set(key, (this.largeTenantChanges.get(key) ?? 0) + 1);
     // All pages will be written anew.
     if (keptPages === 0) this.files.trust(key);
     // What it replaces must leave the disks too.

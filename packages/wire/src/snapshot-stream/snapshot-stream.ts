@@ -1,4 +1,4 @@
-import { blob, type Codec, encode, oneOf, refine, struct, u32, varint } from '@flotilla/bytes/internal';
+import { blob, type Codec, encode, oneOf, refine, struct, trailing, u32, varint } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import type { Message } from '@flotilla/raft-core';
 import { decodeAll, firstVersion } from '../decoding.js';
@@ -20,6 +20,8 @@ export interface SnapshotStreamHeader {
   readonly checksum: number;
   /** Offset in the content at which the stream begins. Above 0, it resumes an earlier transfer. */
   readonly offset: number;
+  /** From cluster level 9: the size of the files that restoring it writes, which may be far larger than `size`. */
+  readonly restoredBytes?: number | undefined;
 }
 
 /**
@@ -60,6 +62,7 @@ const HEADER = firstVersion(
       checksum: u32,
       offset: varint,
       message: SNAP_MESSAGE,
+      restoredBytes: trailing(varint),
     }),
     ({ offset, size }) => (offset > size ? `offset ${offset} is beyond the size of ${size} bytes` : undefined),
   ),

@@ -54,7 +54,8 @@ export class SnapshotReceiver {
     const writer = await this.#openWriter(mark, header);
     this.#received.set(header.group, writer.offset);
     try {
-      await this.#room.check(header.group, header.size - writer.offset, header.size);
+      const wholeBytes = header.size + (header.restoredBytes ?? 0);
+      await this.#room.check(header.group, wholeBytes - writer.offset, wholeBytes);
       const isComplete = await this.#fill(writer, header, pieces);
       if (!isComplete) {
         const { offset } = writer;

@@ -266,7 +266,13 @@ export class SnapshotSender {
   ): Promise<SnapshotStreamAnswer> {
     const { peers, runtime, options, epoch, isSilent } = this.#context;
     const { group, message } = request;
-    const header = encodeSnapshotStreamHeader(headerOf(request, stored, offset ?? 0, epoch.current()));
+    const restoredBytes = group.machine.runningAhead?.partialSnapshots?.restoredBytes(
+      this.#files.bases.get(stored) ?? 0,
+    );
+    const header = encodeSnapshotStreamHeader({
+      ...headerOf(request, stored, offset ?? 0, epoch.current()),
+      restoredBytes,
+    });
     const step = <T>(promise: Promise<T>): Promise<T> =>
       withStepTimeout(runtime, 'transfer of a snapshot', options.stallTimeoutMs, signal, promise);
     const stream = await step(peers.openSnapshotStream(message.to, header, signal));

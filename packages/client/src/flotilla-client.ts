@@ -126,8 +126,10 @@ export class FlotillaClient extends ScopedClient {
     return withBoundMethods(inScope(this, { keyspace: name }));
   }
 
-  /** The tenants of a cluster with a SQLite database for each. `T` is the type of the module that has their code. */
-  machine<T extends TenantTypes = never>(...name: [T] extends [never] ? [never] : [name?: 'default']): Tenants<T>;
+  /**
+   * The tenants of a database. `T` is the type of the module that has their code, or of the result of `defineDatabase`.
+   */
+  machine<T extends TenantTypes = never>(...name: [T] extends [never] ? [never] : [name?: string]): Tenants<T>;
   /**
    * The instances of a typed machine that the members run. It needs only the machine's type, not its code. The name is
    * that in `replicate({ machines })`; leave it out for the machine of `replicate({ machine })`.

@@ -36,7 +36,10 @@ export {
   isolateKeyspace,
   peersOf,
   raiseLevelNow,
+  hasDatabases,
   recordBackup,
+  recordDatabases,
+  replicaHoldersOf,
   reportEvent,
   retriesOf,
   spiffeIdsOf,
@@ -65,3 +68,4 @@ export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js'
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';
 export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';
 export { Semaphore } from './host/async/task-queues.js';
+export { storedClusterLevel } from './control-plane/bootstrap/node-catalog.js';

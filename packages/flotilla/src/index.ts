@@ -10,7 +10,7 @@ export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } fro
 export { replicate } from './replicate.js';
 export type { ReplicateOptions } from '@flotilla/node';
 export type { BytesMember, BytesMemberOptions } from './replicate-groups.js';
-export type { MachinesOptions, MemberOptions } from './replicate-typed.js';
+export type { MachinesOptions, MemberOptions } from '@flotilla/node/internal/server';
 export { vshardOfKey } from './vshard-of-key.js';
 export {
   type CallOptions,

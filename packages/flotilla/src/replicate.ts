@@ -1,9 +1,16 @@
 import { record } from '@flotilla/errors/internal';
 import type { AnyMachine, Machines, Member, MemberOfMachines } from '@flotilla/machine';
+import type { AnyDatabase, TenantsOnMember } from '@flotilla/machine/internal';
 import type { GroupServer, ReplicateOptions } from '@flotilla/node';
-import { closingOnFailure, replicateBytes } from '@flotilla/node/internal/server';
+import {
+  closingOnFailure,
+  type MachinesOptions,
+  type MemberOptions,
+  replicateBytes,
+  replicateMachines,
+  type TypedOptions,
+} from '@flotilla/node/internal/server';
 import { type BytesMember, type BytesMemberOptions, replicateGroups } from './replicate-groups.js';
-import { type MachinesOptions, type MemberOptions, replicateTyped, type TypedOptions } from './replicate-typed.js';
 
 type OptionsFor<M, All extends Machines> = unknown extends M
   ? ReplicateOptions
@@ -16,6 +23,13 @@ type OptionsFor<M, All extends Machines> = unknown extends M
         : ReplicateOptions;
 
 /**
+ * Runs a database without a name, which clients and tokens call `default`, and perhaps named machines beside it. A
+ * program that began with `replicateSqlite` keeps its tenants this way.
+ */
+export function replicate<D extends AnyDatabase, All extends Machines = Record<never, never>>(
+  options: MemberOptions<D> & { readonly machines?: All },
+): Promise<TenantsOnMember<D> & MemberOfMachines<All>>;
+/**
  * Adds named machines to a program that began with one. That one stays in `machine`, and so keeps its instances.
  * Clients and tokens call it `default`.
  */
@@ -23,7 +37,7 @@ export function replicate<M extends AnyMachine, All extends Machines>(
   options: MachinesOptions<All> & { readonly machine: M },
 ): Promise<Member<M> & MemberOfMachines<All>>;
 /**
- * Runs this process as one member of a cluster that replicates several machines, each with its own instances. It
+ * Runs this process as one member of a cluster that replicates several machines and databases. It
  * resolves and rejects as for one machine.
  *
  * @example
@@ -70,7 +84,7 @@ export async function replicate(options: TypedOptions | BytesMemberOptions | Rep
   record('options', options);
   return await closingOnFailure<unknown>(options, () => {
     if (makesMachines(options)) return replicateGroups(options);
-    return isTyped(options) ? replicateTyped(options) : replicateBytes(options);
+    return isTyped(options) ? replicateMachines(options) : replicateBytes(options);
   });
 }
 

@@ -15,7 +15,7 @@ import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './rou
 import { lockOf, placeOfLock } from './routes/lock-routes.js';
 import { ROUTES } from './routes/routes.js';
 import { DOCUMENT_PATH, PATHS, routesAt } from './routing.js';
-import type { ServedTenants } from './served-tenants.js';
+import type { ServedDatabases } from './served-tenants.js';
 import { keyOf } from './url-text.js';
 import { Visitor, Visitors } from './visitors.js';
 
@@ -47,7 +47,7 @@ interface Earlier {
 export interface ApiOptions {
   readonly access: EndpointAccess;
   readonly allowedOrigins: readonly string[];
-  readonly tenants?: ServedTenants | undefined;
+  readonly databases?: ServedDatabases | undefined;
   /** Called for each answer, with the `operationId` of its route. */
   readonly answered?: (route: string, status: number, ms: number) => void;
   /** Called for each answer with the status 500. */
@@ -61,11 +61,11 @@ export class Api {
   readonly #isAllowedOrigin: (origin: string) => boolean;
   readonly #answered: ApiOptions['answered'];
   readonly #failed: ApiOptions['failed'];
-  readonly #tenants: ServedTenants | undefined;
+  readonly #databases: ServedDatabases | undefined;
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
-  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed, tenants }: ApiOptions) {
-    this.#tenants = tenants;
+  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed, databases }: ApiOptions) {
+    this.#databases = databases;
     this.#visitors = new Visitors(client, access);
     this.#keys = new IdempotencyKeys(client, access.runtime);
     this.#isAllowedOrigin = originMatcher(allowedOrigins);
@@ -119,7 +119,7 @@ export class Api {
   /** The console writes only to tenants. A browser names the origin of a write even to the page's own server. */
   #isConsole(request: ApiRequest, origin: string): boolean {
     return (
-      this.#tenants !== undefined &&
+      this.#databases !== undefined &&
       /^\/v1\/tenant(\?|$)/.test(request.target) &&
       origin.replace(/^https?:\/\//, '') === request.header('host')
     );
@@ -161,7 +161,7 @@ export class Api {
         body,
         lock,
         level: this.#keys.level,
-        tenants: this.#tenants,
+        databases: this.#databases,
         db: inScope(sender.client, { keyspace, guard: lock }),
       });
     if (key === undefined && !usesLocks) return runAs(visitor);

@@ -5,4 +5,4 @@ export { type ApiRequest, BODY_MS, type EventStream, READER_MS, type Reply } fro
 export { bodyIncomplete, bodyTooLarge, bodyTooSlow, errorReply } from './refusals.js';
 export { failureOf, OTHER_ROUTE } from './failures.js';
 export { basePathIn } from './routing.js';
-export type { ServedTenants } from './served-tenants.js';
+export type { ServedDatabases, ServedTenants } from './served-tenants.js';

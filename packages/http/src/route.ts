@@ -4,7 +4,7 @@ import { shown } from '@flotilla/errors/internal';
 import type { ClusterLevel } from '@flotilla/idempotency/internal';
 import type { ApiRequest, Reply } from './exchange.js';
 import { badRequest, unprocessable } from './refusals.js';
-import type { ServedTenants } from './served-tenants.js';
+import type { ServedDatabases } from './served-tenants.js';
 import { decodeUrlText, queryPairs } from './url-text.js';
 import type { Visitor } from './visitors.js';
 import * as v from 'valibot';
@@ -23,8 +23,8 @@ export interface Call<Input = unknown, Body = unknown> {
   /** The lock that the request names. Every write of `db` depends on it. */
   readonly lock: Lock | undefined;
   readonly level: ClusterLevel;
-  /** Undefined unless the server is a member with tenants. */
-  readonly tenants: ServedTenants | undefined;
+  /** Undefined unless the server is a member with databases. */
+  readonly databases: ServedDatabases | undefined;
 }
 
 /** One operation. The checks of a request and the OpenAPI document both follow from it. */

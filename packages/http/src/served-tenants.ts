@@ -1,6 +1,14 @@
 import type { EventStream } from './exchange.js';
 
-/** What a member with tenants does for its routes. It has all rights. A key is undefined for the tenant without one. */
+/** What a member of a cluster with databases does for their routes. It has all rights. */
+export interface ServedDatabases {
+  /** Those of its program. */
+  readonly names: readonly string[];
+  tenantsOf(name: string): ServedTenants;
+  backup(): Promise<EventStream>;
+}
+
+/** The tenants of one database. A key is undefined for the tenant without one. */
 export interface ServedTenants {
   /** No larger file can become a tenant. */
   readonly fileBytesMax: number;
@@ -22,5 +30,4 @@ export interface ServedTenants {
   ): Promise<{ readonly size: number; readonly body: EventStream } | undefined>;
   replace(key: string | undefined, file: AsyncIterable<Uint8Array>, baseline: number): Promise<void>;
   remove(key: string | undefined): Promise<boolean>;
-  backup(): Promise<EventStream>;
 }

@@ -12,7 +12,7 @@ export { onlyReads } from './access/authorize.js';
 export type { CallOnce } from './endpoint/request-lane.js';
 
 // Running typed machines in its stores.
-export { groupsAround, groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
+export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { quotaExceeded } from './quota/growth.js';
 export type {
   CallHandler,
@@ -23,7 +23,7 @@ export type {
   RewriteBudget,
   TenantsReport,
 } from './state-machine/call-handler.js';
-export { machineStatus } from './state-machine/kv-groups.js';
+export { extensibleOf, machineStatus } from './state-machine/kv-groups.js';
 export type { ClockReadings } from './expiry/key-clock.js';
 export { readWallClocks } from './endpoint/wall-clocks.js';
 export { growthRefusal } from './quota/storage-quota.js';

@@ -4,7 +4,7 @@ export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
 export { memberChangesOf } from './member-changes.js';
 export { memberOf } from './member.js';
-export { groupsOfMachine, storesOfMachines } from './stores.js';
+export { groupsOfMachine, machineHandlerOf, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
@@ -15,3 +15,18 @@ export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing
 export { failureOf } from './instance/failure.js';
 export { type PendingWork, pendingWorkIn } from './replica/pending-work.js';
 export { AddedFields } from './instance/added-fields.js';
+
+// For databases.
+export { DATABASE, databaseMachine, isDatabase } from './database.js';
+export type {
+  AnyDatabase,
+  CopyFromOptions,
+  CopyToOptions,
+  DatabaseNames,
+  TenantCopies,
+  TenantsOnMember,
+} from './database-api.js';
+export { addressOf, type InstanceAddress } from './instance/instance-address.js';
+export type { Level3Handler } from './legacy/level-3-handler.js';
+export { digestOf } from './replica/followed-results.js';
+export { LongPolls, pauseAfter, type Poll, type Round } from './replica/long-polls.js';

@@ -3,6 +3,7 @@ import type { CallGate } from '@flotilla/client/internal';
 import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import type { DatabaseNames, TenantsOnMember } from './database-api.js';
 import type { AnyMachine } from './define-machine.js';
 import { instancesOf } from './instances.js';
 import { type MemberChanges, memberChangesOf } from './member-changes.js';
@@ -32,6 +33,8 @@ export interface Member<M extends AnyMachine> extends Instances<M>, MemberChange
 
 /** A member of a cluster that runs several machines. */
 export interface MemberOfMachines<All extends Machines> extends Omit<Member<AnyMachine>, keyof Instances<AnyMachine>> {
+  /** The tenants of one of its databases. @throws {FlotillaError} InvalidArgument */
+  machine<Name extends DatabaseNames<All>>(name: Name): TenantsOnMember<All[Name]>;
   /** The instances of one of them. @throws {FlotillaError} InvalidArgument */
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
 }
@@ -43,20 +46,26 @@ export interface MemberParts {
   /** The node's client of its own cluster. */
   readonly client: (options: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>;
   readonly gate: CallGate;
+  /** The tenants of each database among the machines, by its name. */
+  readonly tenants?: ReadonlyMap<string, object>;
 }
 
 /** Makes a node a member that takes calls. It is a client of its own cluster, which finds leaders and retries. */
-export function memberOf({ machines, server, client, gate }: MemberParts): MemberOfMachines<Machines> {
+export function memberOf({ machines, server, client, gate, tenants }: MemberParts): MemberOfMachines<Machines> {
   const { node } = server;
   const instances = new Map(
-    [...machines].map(([name, machine]) => [name, instancesOf(machine, client, () => node.nodeId, name, gate)]),
+    [...machines].map(([name, machine]) => [
+      name,
+      (tenants?.get(name) as Instances<AnyMachine> | undefined) ??
+        instancesOf(machine, client, () => node.nodeId, name, gate),
+    ]),
   );
   return {
     ...instances.get(DEFAULT_MACHINE),
-    machine(name) {
+    machine(name: string): never {
       const found = instances.get(name);
       if (found === undefined) throw badArgument('name', `be one of ${[...instances.keys()].join(', ')}`, name);
-      return found;
+      return found as never;
     },
     ...memberChangesOf(node),
     ...server,

@@ -1,8 +1,11 @@
 import { badArgument, check, invalidArgument, record } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
-import { type AnyMachine, checkMachine } from './define-machine.js';
+import { type AnyMachine, checkMachine, isMachine } from './define-machine.js';
 
-/** Results of `defineMachine`, by the names under which clients call them and their instances are stored. */
+/**
+ * Results of `defineMachine` or `defineDatabase`, by the names under which clients call them and their instances are
+ * stored.
+ */
 export type Machines = Readonly<Record<string, AnyMachine>>;
 
 /** All machines of a member. That of the option `machine` is called `default`. */
@@ -26,12 +29,12 @@ export function machinesByName({
   if (named.length > MACHINES_MAX) throw badArgument('machines', `have at most ${MACHINES_MAX} entries`, named.length);
   const all = new Map<string, AnyMachine>();
   if (machine !== undefined || named.length === 0) {
-    checkMachine('machine', machine);
+    checkDefinition('machine', machine);
     all.set(DEFAULT_MACHINE, machine as AnyMachine);
   }
   for (const [name, each] of named) {
     check('a name in machines', name, MACHINE_NAME);
-    checkMachine(`machines.${name}`, each);
+    checkDefinition(`machines.${name}`, each);
     if (all.has(name) || each === machine) {
       throw invalidArgument(
         `machines.${name}`,
@@ -41,4 +44,10 @@ export function machinesByName({
     all.set(name, each as AnyMachine);
   }
   return all;
+}
+
+function checkDefinition(argument: string, value: unknown): void {
+  if (!isMachine(value) && typeof value === 'object' && value !== null && 'migrations' in value)
+    throw invalidArgument(argument, "pass the code of a database to defineDatabase of 'flotilla/sqlite' first");
+  checkMachine(argument, value);
 }

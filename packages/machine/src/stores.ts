@@ -1,5 +1,5 @@
 import type { KvGroups } from '@flotilla/kv';
-import { groupsWithCalls } from '@flotilla/kv/internal/endpoint';
+import { extensibleOf, groupsWithCalls } from '@flotilla/kv/internal/endpoint';
 import type { AnyMachine } from './define-machine.js';
 import { Level3Handler } from './legacy/level-3-handler.js';
 import { machinesByName, type MachinesByName } from './named-machines.js';
@@ -34,6 +34,13 @@ export function storesOfMachines(machines: MachinesByName, options: TimerOptions
     startDueTimers: () => handler.next?.timers.check(),
     firstTimerMs: () => (handler.next?.outbox.keeper.isIdle === false ? 0 : (handler.next?.timers.firstMs ?? Infinity)),
   };
+}
+
+/** The handler of a node's machines. A node without any gets one, which applies their entries and passes on calls. */
+export function machineHandlerOf(groups: KvGroups): Level3Handler {
+  const stores = extensibleOf(groups);
+  if (stores.calls === undefined) stores.addHandler(new Level3Handler(new Map(), groups, {}));
+  return stores.calls as Level3Handler;
 }
 
 /** Like `storesOfMachines`, for one machine without a name. @throws {FlotillaError} InvalidArgument */

@@ -16,4 +16,4 @@ export { releaseOf } from './health/node-problems.js';
 export { groupList, numberRanges, type Problem, type ProblemKind } from './health/problem.js';
 export { needsSecondLook, type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
 export { endangeredGroups } from './health/stop-check.js';
-export { tenantTotals } from './health/tenant-problems.js';
+export { databaseTotals, tenantTotals } from './health/tenant-problems.js';

@@ -1,6 +1,12 @@
 // For `flotilla serve` and `replicate` only. These names may change in any release.
 export type { GroupNode } from './embedded/group-node.js';
 export { replicateBytes } from './embedded/replicate-bytes.js';
+export {
+  type MachinesOptions,
+  type MemberOptions,
+  replicateMachines,
+  type TypedOptions,
+} from './embedded/replicate-machines.js';
 export { embeddedServerOf, startEmbedded } from './embedded/start-embedded.js';
 export { closingOnFailure } from './embedded/start-in-program.js';
 export type { ServerStatus } from './http/host-status.js';
@@ -14,5 +20,5 @@ export { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from './server/share
 export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';
 export { collectGarbage } from './memory/garbage-collection.js';
-export type { ProgramParts } from './server/open-node.js';
 export { copyFileToTenant, copyTenantToFile } from './tenants/tenant-copies.js';
+export { gunzipped } from './files/gunzipped.js';

@@ -18,6 +18,7 @@ import {
 } from '@flotilla/bytes/internal';
 import { type KeyspaceMove, VSHARD_COUNT } from '@flotilla/routing';
 import { KEYSPACE_MOVES } from '@flotilla/routing/internal';
+import { QUALIFIED_KEY } from './qualified-keys.js';
 
 /*
  * A backup file is a preamble followed by blocks. A block has a kind byte, a u32 length, the content, and a CRC32C of
@@ -33,7 +34,10 @@ export const EXPIRY_BACKUP_VERSION = 2;
 export const KEYSPACES_BACKUP_VERSION = 3;
 /** The version that release 0.8 reads. Only a cluster with tenants gets it, or a later one. */
 export const TENANTS_BACKUP_VERSION = 4;
-/** The highest version that this build reads. The pages of its tenants lack their runs of zeros. */
+/**
+ * The highest version that this build reads. Its tenants may be of named databases, and their pages lack their runs of
+ * zeros.
+ */
 export const BACKUP_VERSION = 5;
 /** The first eight bytes of a backup. */
 export const BACKUP_MAGIC = 'FLOTBACK';
@@ -67,6 +71,8 @@ export interface BackupHead {
   readonly keyspaces?: readonly KeyspaceMove[] | undefined;
   /** Whether its groups have a file for each tenant. The version of the file says so. */
   readonly hasTenants?: boolean;
+  /** Whether it is also from cluster level 9 or later, and so may have named databases beside keys. */
+  readonly hasDatabases?: boolean;
 }
 
 /** The first bytes of a backup. */
@@ -82,7 +88,7 @@ export function preambleChecksum(preamble: Uint8Array): number {
 
 /** The content of a block of kind `Cluster`. */
 export const HEAD: Codec<BackupHead> = refine(
-  struct<Omit<BackupHead, 'hasTenants'>>({
+  struct<Omit<BackupHead, 'hasTenants' | 'hasDatabases'>>({
     clusterId: hex(CLUSTER_ID_BYTES),
     time: varint,
     software: utf8(TEXT_BYTES_MAX),
@@ -107,7 +113,7 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ 
 /**
  * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
  * servers before release 0.6, or by a program before that release; the servers could not find or keep a moment;
- * or it has tenants, each of which is a moment of its own.
+ * or it has tenants and is from below cluster level 9, so that each is a moment of its own.
  */
 export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment' | 'tenants';
 
@@ -124,7 +130,7 @@ export const GROUP_END: Codec<Exactness> = oneOf('exactness', [
 /** A step in the copy of a tenant's file. These follow the pairs of its group. */
 export type TenantBlock =
   /**
-   * Begins a file. One that was begun before and has not ended is dropped. The tenant without a key has an empty one.
+   * Begins a file. One that was begun before and has not ended is dropped. Each `key` is qualified.
    */
   | { readonly kind: 'begin'; readonly key: string }
   /** Whole pages from this one on, counted from 1. They replace any that came before. */
@@ -138,10 +144,10 @@ export type TenantBlock =
 
 /** The content of a block of kind `Tenant`. */
 export const TENANT_BLOCK: Codec<TenantBlock> = /* @__PURE__ */ union('block of a tenant', {
-  begin: [0, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
+  begin: [0, { key: QUALIFIED_KEY }],
   pages: [1, { page: varint, bytes: rest }],
   end: [2, { size: varint, record: rest }],
-  damaged: [3, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
+  damaged: [3, { key: QUALIFIED_KEY }],
   laterPair: [4, { key: /* @__PURE__ */ blob(), expiresAt: varint, value: rest }],
 });
 

@@ -1,4 +1,5 @@
 import type { BackupHead, Exactness, TenantBlock } from './backup-format.js';
+import { partsOfQualifiedKey } from './qualified-keys.js';
 
 /** A group in a backup. */
 export interface BackupGroup {
@@ -17,7 +18,10 @@ export interface BackupTenants {
   readonly count: number;
   /** The size of their files. */
   readonly bytes: number;
-  /** The keys of those that it lacks, since no member had a good copy. The tenant without a key is null. */
+  /**
+   * The keys of those that it lacks, since no member had a good copy. The tenant without a key is null. A tenant of a
+   * named database is `DATABASE/KEY`.
+   */
   readonly damaged: readonly (string | null)[];
 }
 
@@ -32,7 +36,7 @@ export interface BackupSummary {
   readonly time: string;
   readonly keys: number;
   readonly bytes: number;
-  /** Only in a cluster with tenants. `keys` and `bytes` are then about Flotilla's own records. */
+  /** Only in a cluster with tenants. `keys` and `bytes` then also count Flotilla's own records. */
   readonly tenants?: BackupTenants;
   readonly groups: readonly BackupGroup[];
 }
@@ -67,7 +71,10 @@ export class TenantTally {
   readonly tenants: { count: number; bytes: number; damaged: (string | null)[] } = { count: 0, bytes: 0, damaged: [] };
 
   add(block: TenantBlock): void {
-    if (block.kind === 'damaged') this.tenants.damaged.push(block.key || null);
+    if (block.kind === 'damaged') {
+      const { database, key } = partsOfQualifiedKey(block.key);
+      this.tenants.damaged.push(key === block.key ? key || null : `${database}/${key}`);
+    }
     if (block.kind !== 'end') return;
     this.tenants.count++;
     this.tenants.bytes += block.size;

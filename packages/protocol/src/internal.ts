@@ -238,3 +238,4 @@ export { STATE_CALL } from './call-batch.js';
 export { encodeCallOnceRequest, IDEMPOTENCY_KEY_PATTERN, type KeyedCall } from './request-lane.js';
 export { PACKED_PAGES, TENANT_BLOCK, TENANTS_BACKUP_VERSION, type TenantBlock } from './backup-format.js';
 export { type BackupTenants, TenantTally } from './backup-summary.js';
+export { partsOfQualifiedKey, QUALIFIED_KEY, qualifiedKey } from './qualified-keys.js';

@@ -7,12 +7,16 @@ export async function migrationsOf(definition: DatabaseCode, parsePath?: PathPar
   const sqlite = process.getBuiltinModule('node:sqlite') as object | undefined;
   if (sqlite === undefined || !('backup' in sqlite))
     throw invalidConfig('runtime', 'flotilla/sqlite needs Node 22.16 or newer, or Deno');
-  const { commands, queries = {} } = definition;
   checkOptions(definition, { startFrom: PATH, baseline: WHOLE });
+  checkFunctions(definition);
+  return await readMigrations(definition.migrations, parsePath);
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+export function checkFunctions({ commands, queries = {} }: Omit<DatabaseCode, 'migrations'>): void {
   for (const [option, functions] of Object.entries({ commands, queries })) {
     for (const [name, run] of Object.entries(record(option, functions))) check(`${option}.${name}`, run, FUNCTION);
   }
-  return await readMigrations(definition.migrations, parsePath);
 }
 
 /** @throws {FlotillaError} InvalidConfig */

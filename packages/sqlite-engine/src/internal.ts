@@ -30,8 +30,7 @@ export type {
   Statement,
   StatementOptions,
 } from './database-api.js';
-export { checkDistinctNames, migrationsOf } from './database-code.js';
-export { SyncThreads } from './files/sync-threads.js';
+export { checkDistinctNames, checkFunctions, migrationsOf } from './database-code.js';
 export { brokenReferences, checkDrop, checkNoWorse } from './migrations/foreign-keys.js';
 export { checkHistory } from './migrations/history-guard.js';
 export { type Migration, migrationOf, readMigrations } from './migrations/migration-files.js';
@@ -51,5 +50,5 @@ export { checkNoNul, checkText, CREATE_HISTORY, NOTE_MIGRATION, refused, ROLLBAC
 export { isOn, kindOf, pragmaOf, SCHEMA_PRAGMAS, splitAtTable, tableOf } from './sql/statement-kind.js';
 export { lowerCase, nameOf, quoted, statementsOf, tokensOf } from './sql/tokens.js';
 export { loadThreadSource, SqliteRunner } from './sqlite-runner.js';
-export { type TenantDefinition, tenantDefinitionOf } from './tenant-definition.js';
+export { checkTenantNames, tenantDefinitionOf } from './tenant-definition.js';
 export { TenantsInMemory } from './tenants-in-memory.js';

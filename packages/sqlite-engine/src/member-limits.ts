@@ -23,6 +23,11 @@ export function threadCountsFor(memoryBytes: number | undefined, cores: number =
   return { usual: Math.min(most, THREADS.usualMax, cores + THREADS.beyondCores), most };
 }
 
+/** Those of one of several databases. It gets at least two, so that one slow call cannot hold up all its tenants. */
+export function shareOfThreads({ usual, most }: ThreadCounts, share: number): ThreadCounts {
+  return { usual: Math.max(2, Math.ceil(share * usual)), most: Math.max(THREADS.least, Math.ceil(share * most)) };
+}
+
 /** How many tenants stay open. @param folder Any that may be read */
 export function openTenantsMax(folder: string): number {
   const wanted = OPEN.most * OPEN.descriptorsEach;

@@ -13,7 +13,7 @@ import { isSameFunction } from './code/function-text.js';
 import { releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
-import { openTenantsMax, threadCountsFor } from './member-limits.js';
+import { openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
 import { differsInOrder } from './running/empty-database.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
@@ -35,6 +35,8 @@ export interface RunnerSettings extends EngineSettings {
   readonly module: string | undefined;
   /** See `THREAD_SOURCE`. */
   readonly threadSource: string | undefined;
+  /** See `RunnerFactory`. */
+  readonly share: number;
 }
 
 /** Runs the calls of a member's tenants: in threads if it has their module, and otherwise on the event loop. */
@@ -48,6 +50,7 @@ export class SqliteRunner implements TenantRunner {
   /** Without a module, it only loads files. */
   readonly #pool: ThreadPool | undefined;
   readonly #scratch: string;
+  readonly #share: number;
   /** A member starts on a full disk too, since its groups may need its vote. Then the first run tests the guard. */
   #isGuarded = false;
   #timer: Timer | undefined;
@@ -56,7 +59,11 @@ export class SqliteRunner implements TenantRunner {
     this.#runtime = runtime;
     this.#eventLoop = new EventLoopRunner(runtime);
     this.#engine = new TenantEngine(settings, functions, runtime);
-    const threads = settings.module === undefined ? LOADING_THREADS : threadCountsFor(runtime.memory?.()?.totalBytes);
+    this.#share = this.#engine.share = settings.share;
+    const threads =
+      settings.module === undefined
+        ? LOADING_THREADS
+        : shareOfThreads(threadCountsFor(runtime.memory?.()?.totalBytes), settings.share);
     this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings, threads);
     this.#scratch = settings.scratch.slice(0, -1);
     this.blocks = settings.module === undefined;
@@ -77,9 +84,10 @@ export class SqliteRunner implements TenantRunner {
     ensureTemporaryFolder(this.#scratch);
     this.#timer?.cancel();
     this.#closeUnused();
-    if (this.blocks) return void (this.#engine.openMax = openTenantsMax(this.#scratch));
+    const openMax = Math.ceil(this.#share * openTenantsMax(this.#scratch));
+    if (this.blocks) return void (this.#engine.openMax = openMax);
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
-    const found = await this.#pool.start(openTenantsMax(this.#scratch));
+    const found = await this.#pool.start(openMax);
     for (const kind of ['commands', 'queries'] as const) {
       for (const [name, run] of Object.entries(this.#functions[kind])) {
         const text = found[kind].get(name);

@@ -18,8 +18,8 @@ export interface TenantDefinition {
  * @throws {FlotillaError} InvalidArgument, InvalidConfig
  */
 export async function tenantDefinitionOf(definition: DatabaseCode, parsePath?: PathParser): Promise<TenantDefinition> {
-  const migrations = await migrationsOf(definition, parsePath);
   const { commands, queries = {} } = definition;
+  const migrations = await migrationsOf({ migrations: definition.migrations, commands, queries }, parsePath);
   checkTenantNames({ commands, queries });
   const doubtful = migrations.find(({ doubt }) => doubt !== undefined);
   if (doubtful?.doubt !== undefined) throw invalidConfig(doubtful.label, doubtful.doubt);

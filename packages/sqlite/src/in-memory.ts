@@ -1,8 +1,9 @@
 import { record, shutdown } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { migrationsOf, tenantDefinitionOf, TenantsInMemory } from '@flotilla/sqlite-engine/internal';
+import { TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { SqlFunctions, SqliteCallOptions, SqliteDefinition, SqliteInMemory } from './sqlite-api.js';
-import { checkTenantBytes, TENANT_BYTES_DEFAULT } from './tenants/replicate-tenants.js';
+import { checkTenantBytes } from './tenants/define-database.js';
 import type { TenantsOptions } from './tenants/tenants-api.js';
 
 /**

@@ -5,3 +5,4 @@ export { openFile } from './open-file.js';
 export { diskSpaceOf } from './disk-space.js';
 export { nodeDisk, onDisk, openToRead, openToWrite, removeFile } from './node-tenant-disk.js';
 export { readPemFile, readTextFile } from './read-text.js';
+export { SyncThreads } from './sync-threads.js';

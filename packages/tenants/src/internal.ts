@@ -5,6 +5,7 @@ export { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, NO_FILE } 
 export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './format/page-sums.js';
 export { damagedTenant, lockedTenant, noSpace, tenantName } from './format/tenant-errors.js';
 export { writePages } from './files/write-pages.js';
+export { fileNameOf } from './files/tenant-paths.js';
 export { noteChecksums } from './files/received-file.js';
 export { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './erasure/full-text-calls.js';
 export { endedCall } from './leader/command-watch.js';
@@ -22,7 +23,10 @@ export type {
   TenantRunner,
   VacuumOrder,
 } from './leader/runner.js';
-export { TENANT_HISTORY, type TenantGroups, tenantGroups } from './tenant-groups.js';
+export { type DatabaseSource, type RunnerFactory, sourceOfDatabase, TENANT_BYTES_DEFAULT } from './database-source.js';
+export type { ClientSource } from './deploys/release-check.js';
+export type { DatabaseOptions } from './served-database.js';
+export { type KeptTenants, keepTenants, TENANT_HISTORY } from './tenant-groups.js';
 export { type DeployRecord, withDeploy } from './deploys/deploy-record.js';
 export { checkAgainst } from './deploys/deploy-rules.js';
 export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
@@ -37,8 +41,9 @@ export {
 } from './deploys/release.js';
 
 // Calling them.
+export { type OwnDatabase, ownTenants } from './own-tenants.js';
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
-export { checkTenantKey, headOfTenant, NO_KEY } from './format/tenant-record.js';
+export { checkTenantKey, databaseOf, decodeRecord, headOfTenant, NO_KEY, publicKeyOf } from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant } from './orders/tenant-orders.js';
 export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './orders/tenant-rows.js';
 export { vacuumTenant } from './orders/vacuum-tenant.js';
@@ -46,6 +51,7 @@ export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-fac
 
 // Backups and recovery.
 export { restoredTenants } from './backup/restored-tenants.js';
+export { extractTenant } from './backup/tenant-in-backup.js';
 export { writeTenants } from './backup/write-tenants.js';
-export { groupsToRecover } from './tenant-groups.js';
+export { keepTenantsForRecovery } from './tenant-groups.js';
 export { readPages } from './files/read-pages.js';

@@ -1,18 +1,20 @@
 import { type ReadinessCheck, SessionStateMachine } from '@flotilla/cluster';
-import type { KvGroups, KvStateMachine } from '@flotilla/kv';
-import { groupsAround } from '@flotilla/kv/internal/endpoint';
+import type { KvGroups } from '@flotilla/kv';
+import { extensibleOf } from '@flotilla/kv/internal/endpoint';
+import { machineHandlerOf } from '@flotilla/machine/internal';
+import { type Runtime, turn } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { PAGE_BYTES } from './format/page-sums.js';
+import type { TenantOptions } from './member-tenants.js';
 import { Replicas } from './replica/replicas.js';
-import { TenantMachine } from './replica/tenant-machine.js';
-import { TenantHandler, type TenantOptions } from './tenant-handler.js';
+import { type FileHost, TenantMachine } from './replica/tenant-machine.js';
+import { TenantHandler } from './tenant-handler.js';
 import { readinessOf } from './tenant-report.js';
 
-/** What a server needs to have tenants in its groups. */
-export interface TenantGroups {
-  readonly groups: KvGroups;
+/** What a server gets when its groups keep files. */
+export interface KeptTenants {
   readonly replicas: Replicas;
-  /** Resolves once the member's release has passed its check. Rejects with InvalidConfig, or with Shutdown. */
+  /** Resolves once the member's releases have passed their checks. Rejects with InvalidConfig, or with Shutdown. */
   readonly accepted: Promise<void>;
   /** The same for `/readyz`. */
   readonly readiness: () => ReadinessCheck;
@@ -20,35 +22,47 @@ export interface TenantGroups {
   readonly diskBytesOf: (group: number) => number | undefined;
 }
 
-/** Each command gives a record a new version, and nobody watches those. */
+/** For a cluster of tenants alone. Each command gives a record a new version, and nobody watches those. */
 export const TENANT_HISTORY = { versions: 256, bytes: 262_144 } as const;
 
-export function tenantGroups(options: TenantOptions): TenantGroups {
-  const { disk, runner } = options;
-  const replicas = new Replicas();
-  const wrap = (keys: KvStateMachine, group: number): SessionStateMachine => {
-    const tenants = new TenantMachine(keys, disk, (path) => runner.release(path), replicas.bases);
+/** Gives each group that opens from now on a file for each tenant, beside its store. */
+export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantOptions): KeptTenants {
+  const { disk, databases, isOfTenantsAlone } = options;
+  const [replicas, stores] = [new Replicas(), extensibleOf(groups)];
+  const handler = new TenantHandler(options, replicas, machineHandlerOf(groups));
+  const host: FileHost = {
+    disk,
+    isOfTenantsAlone,
+    bases: replicas.bases,
+    // Until the cluster has level 9, release 0.8 must be able to open the folder again.
+    markFolder: isOfTenantsAlone ? () => Promise.resolve() : options.markFolder,
+    pause: () => turn(runtime),
+    released: (path) => databases.forEach(({ runner }) => runner.release(path)),
+    changing: (key) => handler.started?.followed.changing(key),
+  };
+  stores.wrapWith((keys, group) => {
+    const tenants = new TenantMachine(keys, host);
     const sessions = new SessionStateMachine(tenants);
     replicas.add(group, { tenants, sessions });
     return sessions;
-  };
-  const handler = new TenantHandler(options, replicas);
+  });
+  stores.addHandler(handler);
   return {
-    groups: groupsAround(wrap, handler),
     replicas,
     accepted: handler.accepted,
-    readiness: () => readinessOf(handler.releaseState),
+    readiness: () => readinessOf(handler.started),
     diskBytesOf(group) {
       const replica = replicas.find(group);
-      return (
-        replica &&
-        replica.large.all.reduce((sum, { ends }) => sum + (ends.at(-1) ?? 0), replica.directory.pages * PAGE_BYTES)
-      );
+      // The checkpoint has the store.
+      const bytes = (groups.machine(group)?.bytes ?? 0) + (replica?.directory.pages ?? 0) * PAGE_BYTES;
+      return replica?.large.all.reduce((sum, { ends }) => sum + (ends.at(-1) ?? 0), bytes);
     },
   };
 }
 
-/** For a member that does not run. Applying a log needs none of its code. */
-export function groupsToRecover(disk: TenantDisk): KvGroups {
-  return groupsAround((keys) => new SessionStateMachine(new TenantMachine(keys, disk, () => undefined)));
+/** The same for a member that does not run. Applying a log needs none of its code. */
+export function keepTenantsForRecovery(groups: KvGroups, disk: TenantDisk, isOfTenantsAlone: boolean): void {
+  const [done, ignore] = [(): Promise<void> => Promise.resolve(), (): void => undefined];
+  const host = { disk, isOfTenantsAlone, markFolder: done, pause: done, released: ignore, changing: ignore };
+  extensibleOf(groups).wrapWith((keys) => new SessionStateMachine(new TenantMachine(keys, host)));
 }

@@ -1,213 +1,215 @@
+import { decode, encode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
+import type { MissedReplica } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import type { KvStore } from '@flotilla/kv';
 import {
-  damageEvent,
-  type MemberServices,
-  type MissedReplica,
-  raiseLevelNow,
-  reportEvent,
-  servicesOf,
-} from '@flotilla/cluster/internal';
-import {
+  belowLevel,
   type CallHandler,
   type CallRequest,
-  groupNotFound,
+  type LoggedCall,
   type MachinesReport,
   type QueryRequest,
+  type RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
-import { keysInTenants } from '@flotilla/machine-format/internal';
+import { addressOf, type InstanceAddress, type Level3Handler } from '@flotilla/machine/internal';
+import { keysInTenants, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
+  type Call,
+  decodeBatch,
   DEFAULT_MACHINE,
   DIRECTORY_KEYSPACE,
   FeatureLevel,
   groupOfKeyspace,
   upkeepKeyspace,
 } from '@flotilla/protocol/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { TenantDisk } from '@flotilla/storage/internal';
-import { Deploys } from './deploys/deploys.js';
-import type { ClientSource, ReleaseState } from './deploys/release-check.js';
+import type { Runtime } from '@flotilla/runtime';
+import { closeFiles } from './erasure/closing-files.js';
 import { eraseFullText } from './erasure/full-text-erasure.js';
-import { tenantName } from './format/tenant-errors.js';
-import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
-import { CopySource } from './healing/copy-source.js';
-import { COPY_TENANT } from './healing/file-replacement.js';
-import { Mending } from './healing/mending.js';
-import { scrubTenants } from './healing/scrubbing.js';
-import type { Running } from './leader/jobs.js';
-import { TenantQueues } from './leader/tenant-queues.js';
-import { LeaderFitness } from './leader/leader-fitness.js';
-import { MemberCode } from './leader/member-code.js';
-import { MigrationWalks } from './leader/migration-walks.js';
-import { QueriesOnCopies } from './leader/queries-on-copies.js';
-import type { TenantRunner } from './leader/runner.js';
-import { TenantRuns } from './leader/tenant-runs.js';
-import { Uploads } from './leader/uploads.js';
+import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
+import { PAGES_ANSWER, PAGES_QUESTION, READ_KEPT_PAGES } from './format/kept-pages.js';
+import { nameOfDatabase } from './format/tenant-errors.js';
+import { checkTenantKey } from './format/tenant-record.js';
+import { refusalOf } from './leader/batches.js';
+import type { TenantAddress } from './leader/jobs.js';
+import { MemberTenants, type TenantOptions } from './member-tenants.js';
+import { NOT_AN_ORDER } from './orders/order-formats.js';
+import { READ_ROWS } from './orders/tenant-rows.js';
+import { checkProtectedKeys } from './protected-keys.js';
 import type { Replicas } from './replica/replicas.js';
-import { groupOf, leads, type TenantMember } from './tenant-member.js';
-import { registerMetrics, reportOf } from './tenant-report.js';
-import { type RequestParts, TenantRequests } from './tenant-requests.js';
+import type { ServedDatabase } from './served-database.js';
+import { reportWithTenants } from './tenant-report.js';
 
-/** What a member with tenants is made of. */
-export interface TenantOptions {
-  readonly disk: TenantDisk;
-  readonly runner: TenantRunner;
-  /** A folder for uploads, which is empty at the start. */
-  readonly scratch: string;
-  readonly tenantBytesMax: number;
-  /** For the check of this member's release. Without it, all members must have the same one. */
-  readonly client?: ClientSource | undefined;
-}
-
-/** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
-const UPKEEP_MS = { usual: 1_000, starting: 100 };
-
-/** An erasure waits this long for the calls that are running, and looks this often (ms). */
-const CLOSING_MS = { most: 30_000, pause: 20 };
-
-/** Serves the tenants of one member, and keeps them in order. */
+/** Takes the calls of a member that keeps files. It serves those of tenants, and passes on those of typed machines. */
 export class TenantHandler implements CallHandler {
+  /** Undefined until the endpoint starts. */
+  started: MemberTenants | undefined;
   readonly #options: TenantOptions;
   readonly #replicas: Replicas;
+  readonly #machines: Level3Handler;
   readonly #accepted = Promise.withResolvers<void>();
-  #isAnnounced = false;
-  #started:
-    | { readonly member: TenantMember; readonly parts: RequestParts; readonly requests: TenantRequests }
-    | undefined;
 
-  constructor(options: TenantOptions, replicas: Replicas) {
+  constructor(options: TenantOptions, replicas: Replicas, machines: Level3Handler) {
     this.#options = options;
     this.#replicas = replicas;
+    this.#machines = machines;
     // The readiness also reports a refusal, so it must not become an unhandled rejection here.
     this.#accepted.promise.catch(() => undefined);
   }
 
-  /** See `TenantGroups`. */
+  /** See `KeptTenants`. */
   get accepted(): Promise<void> {
     return this.#accepted.promise;
   }
 
-  /** It counts as accepted only once the other members have heard of it. */
-  get releaseState(): ReleaseState {
-    const state = this.#started?.parts.deploys.state;
-    return state === undefined || (state.kind === 'accepted' && !this.#isAnnounced) ? { kind: 'checking' } : state;
-  }
-
   start(node: ClusterNode, runtime: Runtime): () => void {
-    const { disk, runner, scratch, tenantBytesMax } = this.#options;
-    const [replicas, stopping] = [this.#replicas, new AbortController()];
-    const member = { node, runtime, disk, runner, replicas, signal: stopping.signal };
-    const mending = new Mending(member, (damage, failure) => reportEvent(node, damageEvent(damage, failure)));
-    const code: MemberCode = new MemberCode(member, () => deploys.checkAccepted());
-    const deploys = new Deploys(member, code, scratch);
-    const runs = new TenantRuns(member, { mending, deploys }, tenantBytesMax);
-    const leading = { runs, queues: new TenantQueues(member, runs), code, deploys };
-    const copies = new CopySource(runtime);
-    const parts = {
-      ...leading,
-      mending,
-      onCopies: new QueriesOnCopies(member, runs, leading.queues),
-      walks: new MigrationWalks(member, leading),
-      uploads: new Uploads(member, runs.space, scratch, tenantBytesMax),
-      copies,
-      clientCopies: new ClientCopies(member, copies, mending),
-    };
-    this.#started = { member, parts, requests: new TenantRequests(member, parts) };
-    const services = servicesOf(node) as MemberServices;
-    services.serveRequests(FORWARDED_COPY, (question) =>
-      parts.clientCopies.answerHere(groupOf(node, question.key), question),
-    );
-    services.serveRequests(COPY_TENANT, async (question, _from, signal) => {
-      const group = groupOf(node, question.key);
-      await node.readIndex(group, { signal });
-      return parts.copies.answer(replicas.require(group), question);
-    });
-    replicas.bases.start(node, (group) => replicas.find(group)?.base ?? 0);
-    const unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
-    registerMetrics(member, parts);
-    this.#accepted.resolve(deploys.start(this.#options.client).then(() => void (this.#isAnnounced = true)));
-    void keepUp(member, parts);
-    void scrubTenants(member, mending);
-    return () => {
-      unobserve();
-      stopping.abort();
-    };
-  }
-
-  /** The stores hold only the records of tenants and of idempotency keys, since each checkpoint writes them whole. */
-  checkWrite({ keyspace, operation: { kind } }: Command): void {
-    const group = groupOfKeyspace(keyspace);
-    const isOwn = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
-    if (kind !== 'call' && kind !== 'compact' && !isOwn) throw keysInTenants();
-  }
-
-  async eraseOnRequest(group: number, signal: AbortSignal): Promise<string | undefined> {
-    return this.#started && (await eraseFullText(this.#started.member, this.#started.parts, group, signal));
-  }
-
-  /** The WAL of an open tenant has no name, and keeps the rows that its commands have deleted. */
-  async closeFiles(signal: AbortSignal): Promise<readonly MissedReplica[]> {
-    if (this.#started === undefined) return [];
-    const { member, parts } = this.#started;
-    const { runner, runtime, node } = member;
-    const begun = runtime.now();
-    const earlier = (): Running[] => [parts.queues, parts.onCopies].flatMap((each) => each.runningSince(begun));
-    runner.release('');
-    while ((earlier().length > 0 || runner.isReleasing === true) && runtime.now() < begun + CLOSING_MS.most)
-      await delay(runtime, CLOSING_MS.pause, signal);
-    return [...earlier().map(({ key }) => key), ...parts.runs.stuck.keys].map((key) => ({
-      group: groupOf(node, key),
-      reason: `a call of ${tenantName(key)} is still running, and has its files open`,
-    }));
+    const started = (this.started = new MemberTenants(node, runtime, this.#replicas, this.#options));
+    this.#accepted.resolve(started.checkReleases());
+    return () => started.stop();
   }
 
   call(request: CallRequest): void {
-    this.#requests(request).call(request);
+    const instance = addressOf(request.operation.key);
+    const database = this.#databaseFor(request, instance);
+    if (database === undefined) return this.#machines.call(request);
+    this.#tenants.first.check(instance.machine);
+    database.requests.call(request, tenantAt(request, instance), decodeBatch(request.operation.body));
   }
 
   query(request: QueryRequest): void {
-    this.#requests(request).query(request);
+    const instance = addressOf(request.operation.key);
+    const batch = this.#mayBeTenant(request, instance) ? decodeBatch(request.operation.body) : undefined;
+    const first = batch?.calls[0] as Call;
+    // A copy needs none of the program's code.
+    if (batch?.question === 'tenant' && first.name !== READ_ROWS)
+      return void this.#copy(tenantAt(request, instance), first)
+        .then(returned, refusalOf)
+        .then(request.answer, request.fail);
+    const database = this.#databaseFor(request, instance);
+    if (database === undefined || batch === undefined) return this.#machines.query(request);
+    const address = tenantAt(request, instance);
+    if (batch.question === 'change') this.#tenants.followed.add(request, instance, batch);
+    else database.requests.query(request, address, batch);
   }
 
-  #requests({ group }: CallRequest | QueryRequest): TenantRequests {
-    if (this.#started === undefined) throw groupNotFound(group);
-    return this.#started.requests;
+  /** A backup asks by the records that it has read, whichever databases this member knows. */
+  #mayBeTenant({ group }: QueryRequest, { machine }: InstanceAddress): boolean {
+    const isTyped =
+      this.#machines.next?.machines.names.includes(machine) === true && !this.#options.databases.has(machine);
+    return !isTyped || this.#replicas.find(group)?.directory.pagesOf(machine) !== 0;
   }
 
-  apply(): Uint8Array {
-    throw new Error('the log has a call of a typed machine, and this member has tenants');
+  /** Undefined if the request is for a typed machine. @throws {FlotillaError} if only another member can serve it */
+  #databaseFor(request: CallRequest | QueryRequest, instance: InstanceAddress): ServedDatabase | undefined {
+    const [{ group }, { machine }, { databases, member }] = [request, instance, this.#tenants];
+    const own = databases.get(machine);
+    if (own !== undefined && !member.node.mayUse(FeatureLevel.tenants))
+      throw belowLevel(member.node, FeatureLevel.tenants);
+    if (own === undefined && (this.#replicas.find(group)?.directory.pagesOf(machine) ?? 0) === 0) return undefined;
+    const table = this.#machines.next?.machines;
+    // It refuses a program that has renamed the database `default`, which would seem to be empty.
+    if (own !== undefined) return (table?.find(request.store(), instance), own);
+    if (table === undefined) throw notReady('this member is starting');
+    // It hands the group to a member that has the database, or throws that none has.
+    table.require(group, request.store(), instance);
+    throw nameOfDatabase(machine);
+  }
+
+  async #copy({ group, key }: TenantAddress, { name, args }: Call): Promise<Uint8Array> {
+    const { pages, clientCopies } = this.#tenants;
+    if (name === READ_KEPT_PAGES)
+      return encode(PAGES_ANSWER, await pages.answer(group, { ...decode(PAGES_QUESTION, args, NOT_AN_ORDER), key }));
+    if (name !== 'copy') throw invalidArgument('name', `a tenant takes no order ${shown(name)}`);
+    return encode(
+      SERVED_STEP,
+      await clientCopies.answer(group, { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ORDER), key }),
+    );
+  }
+
+  get #tenants(): MemberTenants {
+    if (this.started === undefined) throw notReady('this member is starting');
+    return this.started;
+  }
+
+  checkWrite(command: Command, group: number): void {
+    const { databases, isOfTenantsAlone } = this.#options;
+    checkProtectedKeys(command, () => [
+      ...databases.keys(),
+      ...(this.#replicas.find(group)?.directory.databases ?? []),
+    ]);
+    if (isOfTenantsAlone && !isOwnWrite(command)) this.#checkLevelForKeys();
+  }
+
+  /** Release 0.8 writes its stores whole at each checkpoint, and its backups would not be exact. */
+  #checkLevelForKeys(): void {
+    if (this.#tenants.member.node.mayUse(FeatureLevel.databases)) return;
+    const refusal = this.#machines.next?.level.demand(FeatureLevel.databases) ?? notReady('this member is starting');
+    if (!isFlotillaError(refusal, 'IncompatibleVersion')) throw refusal;
+    throw keysInTenants(`a cluster of tenants has keys, leases and locks from cluster level ${FeatureLevel.databases}`);
+  }
+
+  needsNewerBackup(): boolean {
+    const stored = this.#replicas.all().flatMap(({ directory }) => directory.databases);
+    const names = [...(this.#machines.next?.machines.names ?? []), ...stored];
+    const hasOnlyDefault =
+      this.#options.databases.has(DEFAULT_MACHINE) && names.every((name) => name === DEFAULT_MACHINE);
+    return this.started?.isInUse === true && !hasOnlyDefault;
+  }
+
+  keepFiles(moment: number, groups: readonly { readonly group: number; readonly revision: number }[]): void {
+    const revisions = new Map(groups.map(({ group, revision }) => [group, revision]));
+    for (const { group, kept } of this.#replicas.all()) kept.keep(moment, revisions.get(group));
+  }
+
+  async eraseOnRequest(group: number, signal: AbortSignal): Promise<string | undefined> {
+    const { databases } = this.#tenants;
+    const reasons = [];
+    for (const database of databases.values())
+      reasons.push(await eraseFullText(database.member, database, group, signal));
+    const lacked = this.#replicas.find(group)?.directory.databases.find((name) => !databases.has(name));
+    if (lacked !== undefined)
+      reasons.push(`its leader lacks the database ${shown(lacked)}, whose full-text indexes may have deleted words`);
+    return reasons.find((reason) => reason !== undefined);
+  }
+
+  async closeFiles(signal: AbortSignal): Promise<readonly MissedReplica[]> {
+    return this.started === undefined
+      ? []
+      : await closeFiles(this.started.member, [...this.started.databases.values()], signal);
   }
 
   report(): MachinesReport | undefined {
-    if (this.#started === undefined || this.#started.member.node.nodeId === 0) return undefined;
-    const tenants = reportOf(this.#started.member, this.#started.parts);
-    const totals = [{ machine: DEFAULT_MACHINE, indexes: [], instances: tenants.count, waitingWork: 0 }];
-    return { totals, overdue: [], differences: [], tenants };
+    const ofMachines = this.#machines.report();
+    return ofMachines && this.started?.isInUse === true ? reportWithTenants(this.started, ofMachines) : ofMachines;
+  }
+
+  isFollowed(): boolean {
+    return this.started?.followed.polls.isInUse === true || this.#machines.isFollowed();
+  }
+
+  awaitsLevel(): boolean {
+    return this.#machines.awaitsLevel();
+  }
+
+  dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
+    return this.#machines.dropOverwritten(group, budget, signal);
+  }
+
+  apply(store: KvStore, logged: LoggedCall): Uint8Array {
+    return this.#machines.apply(store, logged);
   }
 }
 
-/** Resolves when the member stops. */
-async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
-  const { node, runtime, replicas, signal } = member;
-  const fitness = new LeaderFitness(member, parts.queues, parts.runs.space, parts.deploys);
-  const round = async (): Promise<void> => {
-    // A new cluster would otherwise wait for its absent seeds.
-    if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
-    for (const { group, large } of replicas.all())
-      for (const { key } of large.all) if (leads(node, group)) parts.queues.tidy({ group, key });
-    void parts.deploys.refresh();
-    parts.queues.shorten();
-    fitness.check();
-    parts.mending.sweep();
-    parts.copies.forgetIdle();
-    parts.walks.forgetAbandoned();
-    parts.uploads.forgetIdle();
-    await parts.runs.space.keepCurrent();
-    parts.runs.failedMigrations.save();
-  };
-  while (!signal.aborted) {
-    const pauseMs = node.mayUse(FeatureLevel.tenants) ? UPKEEP_MS.usual : UPKEEP_MS.starting;
-    // After a failure, the next round tries again.
-    await Promise.allSettled([round(), delay(runtime, pauseMs, signal)]);
-  }
+/** @throws {FlotillaError} LimitExceeded */
+function tenantAt({ group }: CallRequest | QueryRequest, { userKey, machine }: InstanceAddress): TenantAddress {
+  return { group, key: checkTenantKey(userKey, machine) };
+}
+
+/** Calls, compactions, and the records of idempotency keys and of deploys. */
+function isOwnWrite({ keyspace, operation: { kind } }: Command): boolean {
+  const group = groupOfKeyspace(keyspace);
+  const isOwnKeyspace = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
+  return kind === 'call' || kind === 'compact' || isOwnKeyspace;
 }

@@ -2,6 +2,7 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
+import type { DatabaseRequests } from './deploys/database-requests.js';
 import { headOfTenant } from './format/tenant-record.js';
 import type { TenantRunner } from './leader/runner.js';
 import type { Replicas } from './replica/replicas.js';
@@ -11,10 +12,16 @@ export interface TenantMember {
   readonly node: ClusterNode;
   readonly runtime: Runtime;
   readonly disk: TenantDisk;
-  readonly runner: TenantRunner;
   readonly replicas: Replicas;
   /** Aborts when the member stops. */
   readonly signal: AbortSignal;
+}
+
+/** The same for the parts that serve one database. */
+export interface DatabaseMember extends TenantMember {
+  readonly database: string;
+  readonly runner: TenantRunner;
+  readonly requests: DatabaseRequests;
 }
 
 export function groupOf(node: ClusterNode, key: string): number {

@@ -1,17 +1,24 @@
 // What operators see of a member's tenants.
 import type { ReadinessCheck } from '@flotilla/cluster';
-import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
+import { shown } from '@flotilla/errors/internal';
+import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
+import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import type { ReleaseState } from './deploys/release-check.js';
 import { PAGE_BYTES } from './format/page-sums.js';
-import { NO_KEY } from './format/tenant-record.js';
-import { leads, type TenantMember } from './tenant-member.js';
-import type { RequestParts } from './tenant-requests.js';
+import { databaseOf, publicKeyOf } from './format/tenant-record.js';
+import type { MemberTenants } from './member-tenants.js';
+import type { Directory } from './replica/directory.js';
+import type { TenantReplica } from './replica/tenant-replica.js';
+import type { ServedDatabase } from './served-database.js';
+import { leads } from './tenant-member.js';
 
 /** A call that runs for longer is reported (ms). */
 const SLOW_MS = 10_000;
 const REPORTED_MAX = 20;
+/** A larger group takes long to move or to heal, and cannot be split. */
+const ADVISED_GROUP_BYTES = 10 * 2 ** 30;
 
-export function registerMetrics(member: TenantMember, parts: RequestParts): void {
+export function registerMetrics(tenants: MemberTenants): void {
   const metrics = [
     ['gauge', 'flotilla_tenants', 'count', 'Tenants in the groups that this member leads.'],
     ['gauge', 'flotilla_tenants_bytes', 'bytes', 'The size of the tenants in the groups that this member leads.'],
@@ -31,54 +38,106 @@ export function registerMetrics(member: TenantMember, parts: RequestParts): void
     ['counter', 'flotilla_tenants_mended_total', 'mended', 'Damaged files of tenants that this member has replaced.'],
   ] as const;
   for (const [type, name, field, help] of metrics)
-    member.node.metrics.single(type, name, help, () => reportOf(member, parts)[field]);
+    tenants.member.node.metrics.single(type, name, help, () => reportOf(tenants, namesOf(tenants))[field]);
 }
 
-export function reportOf(
-  { node, runtime, replicas }: TenantMember,
-  { runs, mending, queues, onCopies, deploys }: RequestParts,
-): TenantsReport {
-  const led = replicas.all().flatMap(({ group, directory }) => (leads(node, group) ? [directory] : []));
-  const total = (of: (directory: (typeof led)[number]) => number): number =>
-    led.reduce((sum, each) => sum + of(each), 0);
-  const shownKey = (key: string): string | null => (key === NO_KEY ? null : key);
+/** Adds the databases to the report of a member's machines. */
+export function reportWithTenants(tenants: MemberTenants, report: MachinesReport): MachinesReport {
+  const names = namesOf(tenants);
+  const databases = Object.fromEntries(names.map((name) => [name, reportOf(tenants, [name])]));
+  const totals = (report.totals ?? []).map((each) => ({
+    ...each,
+    instances: databases[each.machine]?.count ?? each.instances,
+  }));
+  // The releases of a database are shown apart. Members of release 0.8 do not say that they have one.
+  const mayBeLacked = tenants.member.node.mayUse(FeatureLevel.databases);
+  const differences = report.differences.filter(
+    ({ machine, variants }) =>
+      !names.includes(machine) || (mayBeLacked && variants.some(({ version }) => version === 0)),
+  );
+  return { ...report, totals, differences, tenants: reportOf(tenants, names), databases };
+}
+
+/** Those of its program, and those that only have tenants here. */
+function namesOf({ databases, member }: MemberTenants): string[] {
+  return [...new Set([...databases.keys(), ...member.replicas.all().flatMap(({ directory }) => directory.databases)])];
+}
+
+function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsReport {
+  const { member, mending, space, first } = tenants;
+  const served = names.flatMap((name) => tenants.databases.get(name) ?? []);
+  const led = member.replicas.all().filter(({ group }) => leads(member.node, group));
+  const total = (of: (directory: Directory, name: string) => number): number =>
+    led.reduce((sum, { directory }) => names.reduce((inner, name) => inner + of(directory, name), sum), 0);
   const reasons = (failures: readonly { key: string; message: string }[]): TenantsReport['failed'] =>
-    failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: shownKey(key), reason: message }));
-  const failed = runs.failedMigrations.current();
-  const { newest, state } = deploys;
-  const [damaged, now] = [mending.failures, runtime.now()];
-  const slow = [queues, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
+    failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: publicKeyOf(key), reason: message }));
+  const failed = served.flatMap(({ runs }) => runs.failedMigrations.current());
+  const damaged = mending.failures.filter(([key]) => names.includes(databaseOf(key)));
+  const now = member.runtime.now();
+  const slow = served.flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
+  const shownRelease = served.find(({ deploys }) => deploys.state.kind !== 'accepted') ?? served[0];
+  const waitsFor = served.map((each) => first.obstacleFor(each.member.database)).find((each) => each !== undefined);
+  const largeGroups = largeGroupsAmong(led);
   return {
-    count: total((directory) => directory.countBelow(Infinity)),
-    bytes: total(({ pages }) => pages * PAGE_BYTES),
-    unmigrated: total((directory) =>
-      // Counting the migrations needs no look at each record, but misleads once one was taken back.
-      deploys.reverted.length === 0
-        ? directory.countBelow(newest.migrations.length)
-        : directory.countWhere((schema) => !deploys.has({ schema }, newest)),
-    ),
-    release: {
-      state: state.kind === 'trying' ? 'checking' : state.kind,
-      migrations: deploys.own.migrations.map(({ name, id }) => name || id),
-      ...(state.kind === 'refused' && { reason: state.error.message }),
-    },
+    count: total((directory, name) => directory.countBelow(name, Infinity)),
+    bytes: total((directory, name) => directory.pagesOf(name) * PAGE_BYTES),
+    unmigrated: total((directory, name) => unmigratedIn(directory, tenants.databases.get(name))),
+    ...(shownRelease && { release: releaseOf(shownRelease) }),
     failedCount: failed.length,
     failed: reasons(failed),
     damagedCount: damaged.length,
     damaged: reasons(damaged.map(([key, { message }]) => ({ key, message }))),
-    isDiskLow: runs.space.isLow,
+    isDiskLow: space.isLow,
     mended: mending.count,
-    slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),
+    slow: slow.map(({ key, name, since }) => ({ key: publicKeyOf(key), name, forMs: Math.round(now - since) })),
+    ...(waitsFor !== undefined && { waitsFor }),
+    ...(largeGroups.length > 0 && { largeGroups }),
   };
 }
 
-export function readinessOf(state: ReleaseState): ReadinessCheck {
+function unmigratedIn(directory: Directory, database: ServedDatabase | undefined): number {
+  if (database === undefined) return 0;
+  const { deploys, member } = database;
+  const { newest, reverted } = deploys;
+  // Counting the migrations needs no look at each record, but misleads once one was taken back.
+  return reverted.length === 0
+    ? directory.countBelow(member.database, newest.migrations.length)
+    : directory.countWhere(member.database, (schema) => !deploys.has({ schema }, newest));
+}
+
+function releaseOf({ deploys: { state, own } }: ServedDatabase): NonNullable<TenantsReport['release']> {
+  return {
+    state: state.kind === 'trying' ? 'checking' : state.kind,
+    migrations: own.migrations.map(({ name, id }) => name || id),
+    ...(state.kind === 'refused' && { reason: state.error.message }),
+  };
+}
+
+function largeGroupsAmong(replicas: readonly TenantReplica[]): NonNullable<TenantsReport['largeGroups']> {
+  return replicas
+    .map(({ group, directory }) => ({ group, bytes: directory.pages * PAGE_BYTES }))
+    .filter(({ bytes }) => bytes > ADVISED_GROUP_BYTES)
+    .slice(0, REPORTED_MAX);
+}
+
+export function readinessOf(tenants: MemberTenants | undefined): ReadinessCheck {
   const name = 'release';
-  if (state.kind === 'accepted') return { name, ok: true, detail: 'its migrations fit the cluster' };
-  if (state.kind === 'refused') return { name, ok: false, detail: state.error.message };
+  if (tenants === undefined) return { name, ok: false, detail: detailOf({ kind: 'checking' }) };
+  const waiting = [...tenants.databases].find(([, { releaseState }]) => releaseState.kind !== 'accepted');
+  if (waiting === undefined) return { name, ok: true, detail: 'its migrations fit the cluster' };
+  const [database, { releaseState }] = waiting;
+  return {
+    name,
+    ok: false,
+    detail: (database === DEFAULT_MACHINE ? '' : `${shown(database)}: `) + detailOf(releaseState),
+  };
+}
+
+function detailOf(state: ReleaseState): string {
+  if (state.kind === 'refused') return state.error.message;
   const doing =
     state.kind === 'trying'
       ? 'trying its new migrations on copies of tenants'
       : 'comparing its migrations with those of the cluster';
-  return { name, ok: false, detail: state.obstacle === undefined ? doing : `${doing}: ${state.obstacle}` };
+  return state.kind === 'accepted' || state.obstacle === undefined ? doing : `${doing}: ${state.obstacle}`;
 }

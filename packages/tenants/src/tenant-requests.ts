@@ -1,28 +1,23 @@
-import { decode, encode } from '@flotilla/bytes/internal';
+import { decode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
-import { invalidArgument, malformed, shown } from '@flotilla/errors/internal';
-import { belowLevel, type CallRequest, type QueryRequest } from '@flotilla/kv/internal/endpoint';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
-import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@flotilla/protocol/internal';
+import { type Batch, type Call, STATE_CALL } from '@flotilla/protocol/internal';
 import { type Deploys, needsNewerRelease, type NewerRelease } from './deploys/deploys.js';
 import { RELEASE_IDS_FROM } from './deploys/release.js';
-import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
 import { tenantName } from './format/tenant-errors.js';
-import { tenantOfHead } from './format/tenant-record.js';
-import type { ClientCopies } from './healing/client-copies.js';
-import type { CopySource } from './healing/copy-source.js';
-import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
-import { endingOnce, type TenantAddress, readJobOf } from './leader/jobs.js';
+import type { RunQuery } from './leader/followed-tenants.js';
+import { endingOnce, type ReadJob, readJobOf, type TenantAddress } from './leader/jobs.js';
 import type { TenantQueues } from './leader/tenant-queues.js';
 import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
-import type { QueriesOnCopies } from './leader/queries-on-copies.js';
+import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
-import { WRITE_ORDER } from './orders/order-formats.js';
-import { READ_ROWS } from './orders/tenant-rows.js';
-import type { TenantMember } from './tenant-member.js';
+import { NOT_AN_ORDER, WRITE_ORDER } from './orders/order-formats.js';
+import type { DatabaseMember } from './tenant-member.js';
 
 export interface RequestParts {
   readonly queues: TenantQueues;
@@ -32,26 +27,21 @@ export interface RequestParts {
   readonly deploys: Deploys;
   readonly walks: MigrationWalks;
   readonly uploads: Uploads;
-  readonly copies: CopySource;
-  readonly clientCopies: ClientCopies;
-  readonly mending: Mending;
 }
 
-const NOT_AN_ORDER = malformed('an order for a tenant');
-
-/** Takes the calls and queries of clients, which are those of a typed machine, to where they are done. */
+/** Takes the calls and queries of one database, which have the form of a typed machine's, to where they are done. */
 export class TenantRequests {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #parts: RequestParts;
 
-  constructor(member: TenantMember, parts: RequestParts) {
+  constructor(member: DatabaseMember, parts: RequestParts) {
     this.#member = member;
     this.#parts = parts;
   }
 
-  call(request: CallRequest): void {
+  call(request: CallRequest, address: TenantAddress, batch: Batch): void {
     const { queues, runs, deploys } = this.#parts;
-    const { address, batch, first } = this.#read(request);
+    const first = batch.calls[0] as Call;
     const { question, caller } = batch;
     runs.checkLeads(address.group);
     if (question === 'tenant') return this.#order(request, address, first);
@@ -71,8 +61,8 @@ export class TenantRequests {
     });
   }
 
-  query(request: QueryRequest): void {
-    const { address, batch, first } = this.#read(request);
+  query(request: QueryRequest, address: TenantAddress, batch: Batch): void {
+    const first = batch.calls[0] as Call;
     const answerWith = (answer: Promise<unknown>): void =>
       void answer.then(returned, refusalOf).then(request.answer, request.fail);
     switch (batch.question) {
@@ -82,8 +72,7 @@ export class TenantRequests {
         request.defer();
         return answerWith(this.#parts.walks.progress(address.group, first.name));
       case 'tenant':
-        if (first.name === READ_ROWS) return this.#readRows(request, address, first);
-        return answerWith(this.#copyStep(address, first));
+        return this.#readRows(request, address, first);
       case 'found':
         if (first.name === STATE_CALL.name) throw noStateInTenants();
         if (this.#member.replicas.require(address.group).directory.get(address.key) === undefined)
@@ -96,15 +85,24 @@ export class TenantRequests {
     }
   }
 
-  #read({ group, operation }: CallRequest | QueryRequest): { address: TenantAddress; batch: Batch; first: Call } {
-    const { node } = this.#member;
-    if (!node.mayUse(FeatureLevel.tenants)) throw belowLevel(node, FeatureLevel.tenants);
-    const batch = decodeBatch(operation.body);
-    return { address: { group, key: tenantOfHead(operation.key) }, batch, first: batch.calls[0] as Call };
+  /** Runs the query of a follower once. */
+  runFollowed(request: QueryRequest, address: TenantAddress, batch: Batch): ReturnType<RunQuery> {
+    return new Promise((resolve, fail) => {
+      const answer: ReadJob['answer'] = (outcome, notes) =>
+        resolve(notes ? [outcome as Uint8Array, notes] : [outcome as Uint8Array]);
+      this.#runQuery({ ...request, fail }, address, batch, { kind: 'followed', isFollowed: true, answer });
+    });
   }
 
-  #runQuery(request: QueryRequest, address: TenantAddress, { caller, version, calls }: Batch): void {
-    const [{ deploys, runs }, call] = [this.#parts, calls[0] as Call];
+  #runQuery(
+    request: QueryRequest,
+    address: TenantAddress,
+    { caller, version, calls }: Batch,
+    { kind, ...own }: { readonly kind: QueryKind } & Partial<ReadJob> = {
+      kind: request.isStale ? 'stale' : 'linearizable',
+    },
+  ): void {
+    const [{ deploys, runs, onCopies }, call] = [this.#parts, calls[0] as Call];
     let newer = deploys.newerFor(version);
     const canRun = this.#canRun('queries', call, newer);
     // A client's stale query asks for any replica as it is.
@@ -116,7 +114,7 @@ export class TenantRequests {
     if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
     const refusal = runs.stuck.refusalOf(address.key, call);
     if (refusal !== undefined) throw refusal;
-    this.#parts.onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given }, request.isStale);
+    onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given, ...own }, kind);
   }
 
   #readRows(request: QueryRequest, address: TenantAddress, call: Call): void {
@@ -174,11 +172,6 @@ export class TenantRequests {
     return kind;
   }
 
-  async #copyStep({ group, key }: TenantAddress, { args }: Call): Promise<Uint8Array> {
-    const question = { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ORDER), key };
-    return encode(SERVED_STEP, await this.#parts.clientCopies.answer(group, question));
-  }
-
   #order(request: CallRequest, address: TenantAddress, { args }: Call): void {
     const { uploads, queues } = this.#parts;
     const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
@@ -214,5 +207,5 @@ function unknownName(what: string, name: string): Error {
 }
 
 function notForTenants(): Error {
-  return invalidArgument('operation', 'tenants have commands and queries, but no follow, indexes, timers or effects');
+  return invalidArgument('operation', 'tenants have commands and queries, but no indexes, timers or effects');
 }

@@ -19,7 +19,7 @@ export interface LocalClusterOptions<M extends AnyMachine = AnyMachine, All exte
    * the module of a database.
    */
   readonly machine?: M | ByteMachineFactory;
-  /** Typed machines by name, as for `replicate`. `machine(name)` reaches their instances. */
+  /** Typed machines and databases by name, as for `replicate`. `machine(name)` reaches their instances. */
   readonly machines?: All;
   /** Called for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;

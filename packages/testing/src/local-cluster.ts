@@ -20,7 +20,7 @@ import {
   timedOut,
 } from '@flotilla/errors/internal';
 import type { AnyMachine, Instance, InstanceOptions, Instances, Machines, StateOf } from '@flotilla/machine';
-import { checkStandIns, instancesOf, machinesByName } from '@flotilla/machine/internal';
+import { checkStandIns, type DatabaseNames, instancesOf, isDatabase } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE, headKeyOf } from '@flotilla/protocol/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -28,7 +28,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { addressOf } from './in-process-cluster.js';
 import { checkLocalClusterOptions, DEFAULT_NODES, type LocalClusterOptions } from './local-cluster-options.js';
-import { isDatabase, LocalDatabase } from './local-database.js';
+import { loadCode, type LocalCode } from './local-code.js';
 import { MemoryDisk } from './local-disk.js';
 import { type ByteMachineFactory, LocalNode } from './local-node.js';
 import { type IdleOptions, MachineTime } from './machine-time.js';
@@ -55,6 +55,7 @@ export class LocalCluster<
   /** Nodes whose disk contains data of the cluster. */
   readonly #members = new Set<string>();
   #client: FlotillaClient | undefined;
+  readonly #firstCode: LocalCode | undefined;
   /** The code for new nodes: the last that `start` or `restart` was given. */
   #newestMachine: LocalNode['machine'];
   /** By machine. One for all calls, which keeps them in order. */
@@ -64,11 +65,10 @@ export class LocalCluster<
     keepFromProxies(this, 'LocalCluster');
   }
 
-  private constructor(options: LocalClusterOptions<M>, database: LocalDatabase | undefined) {
-    const { machine, machines } = options;
-    const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
-    this.#newestMachine = database ?? (isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined));
-    if (options.effects !== undefined) checkStandIns(options.effects, isTyped ? machinesByName(options).values() : []);
+  private constructor(options: LocalClusterOptions<M>, code: LocalCode | undefined) {
+    this.#firstCode = code;
+    this.#newestMachine = code ?? (options.machine as ByteMachineFactory | undefined);
+    if (options.effects !== undefined) checkStandIns(options.effects, code?.machines.values() ?? []);
     this.#options = options;
     this.#time = new MachineTime(
       options.runtime ?? systemRuntime,
@@ -83,13 +83,13 @@ export class LocalCluster<
   }
 
   /**
-   * Starts a cluster with a SQLite database for each tenant, on Node or Deno. `machine` is the module with its
-   * `migrations`, `commands` and `queries`. The files lie in temporary folders until the cluster stops.
+   * Starts a cluster whose `machine` is a database, on Node or Deno: the result of `defineDatabase`, or the module with
+   * its `migrations`, `commands` and `queries`. The files lie in temporary folders until the cluster stops.
    */
-  static start<T extends TenantTypes>(
-    options: Omit<LocalClusterOptions, 'machine' | 'machines' | 'effects' | 'disk'> & { readonly machine: T },
+  static start<T extends TenantTypes, All extends Machines = Record<never, never>>(
+    options: Omit<LocalClusterOptions<AnyMachine, All>, 'machine' | 'disk'> & { readonly machine: T },
   ): Promise<
-    Omit<LocalCluster, 'machine' | 'of' | 'follow'> & { machine(): Tenants<T>; readonly of: Tenants<T>['of'] }
+    { machine(): Tenants<T> } & Pick<Tenants<T>, 'of' | 'follow'> & Omit<LocalCluster<AnyMachine, All>, 'of' | 'follow'>
   >;
   /**
    * Starts the nodes and a client. Resolves when all nodes are ready, every group has all its voters and a leader, and
@@ -101,10 +101,9 @@ export class LocalCluster<
   static async start(given: object = {}): Promise<object> {
     const options: LocalClusterOptions = given;
     checkLocalClusterOptions(options);
-    const database = isDatabase(options.machine)
-      ? await LocalDatabase.load(options, options.runtime ?? systemRuntime)
-      : undefined;
-    const cluster = new LocalCluster(options, database);
+    const { machine, machines, runtime = systemRuntime } = options;
+    const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
+    const cluster = new LocalCluster(options, isTyped ? await loadCode(options, runtime) : undefined);
     try {
       for (const node of cluster.#nodes.values()) await cluster.#start(node);
       await cluster.settled();
@@ -142,16 +141,14 @@ export class LocalCluster<
    * @throws {FlotillaError} InvalidArgument
    */
   machine(): Instances<M>;
+  machine<Name extends DatabaseNames<All>>(name: Name): Tenants<Extract<All[Name], TenantTypes>>;
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
   machine(name: string = DEFAULT_MACHINE): unknown {
-    if (this.#newestMachine instanceof LocalDatabase && name === DEFAULT_MACHINE) return this.client.machine();
     const known = this.#instancesByName.get(name);
     if (known !== undefined) return known;
-    const { machine, machines = {} } = this.#options;
-    const all = new Map(
-      Object.entries({ ...machines, ...(typeof machine === 'object' && { [DEFAULT_MACHINE]: machine }) }),
-    );
+    const all = new Map([...(this.#newestCode?.machines ?? []), ...(this.#firstCode?.machines ?? [])]);
     const code = all.get(name);
+    if (isDatabase(code)) return this.client.machine(name);
     if (code === undefined) {
       const advice =
         all.size === 0
@@ -162,6 +159,10 @@ export class LocalCluster<
     const instances = instancesOf(code, () => this.client, undefined, name);
     this.#instancesByName.set(name, instances);
     return instances;
+  }
+
+  get #newestCode(): LocalCode | undefined {
+    return typeof this.#newestMachine === 'object' ? this.#newestMachine : undefined;
   }
 
   /**
@@ -266,6 +267,14 @@ export class LocalCluster<
   /** Starts a stopped or crashed node with the data on its disk. Resolves when it is ready. */
   restart(name: string): Promise<void>;
   /**
+   * Restarts a node with another release of its database; a running node is stopped first. Rejects with InvalidConfig
+   * if the release fails its check. The node then runs no calls until it is restarted with another release.
+   */
+  restart<Next extends TenantTypes>(
+    name: string,
+    options: { readonly machine: Next; readonly machines?: Machines },
+  ): Promise<Tenants<Next>>;
+  /**
    * Restarts a node with other code, as in an upgrade; a running node is stopped first. Resolves to the instances as a
    * program with that code calls them.
    */
@@ -273,12 +282,7 @@ export class LocalCluster<
     name: string,
     options: { readonly machine: Next; readonly machines?: Machines },
   ): Promise<Instances<Next>>;
-  /**
-   * Restarts a node with another release of its database; a running node is stopped first. Rejects with InvalidConfig
-   * if the release fails its check. The node then runs no calls until it is restarted with another release.
-   */
-  restart<Next extends TenantTypes>(name: string, options: { readonly machine: Next }): Promise<Tenants<Next>>;
-  /** Restarts a node with other named machines; a running node is stopped first. */
+  /** Restarts a node with other named machines and databases; a running node is stopped first. */
   restart(name: string, options: { readonly machines: Machines }): Promise<void>;
   async restart(
     name: string,
@@ -287,7 +291,9 @@ export class LocalCluster<
     const node = this.#named(name);
     if (options !== undefined) {
       checkOptionNames(options, ['machine', 'machines']);
-      const machines = await this.#codeOf(options);
+      this.#checkServesClients('machine');
+      const { disk, runtime = systemRuntime } = this.#options;
+      const machines = await loadCode({ ...options, disk }, runtime, this.#newestCode?.engine);
       await node.drainAndStop(this.#runtime);
       node.machine = this.#newestMachine = machines;
     }
@@ -298,22 +304,8 @@ export class LocalCluster<
     if (options !== undefined) await node.serving?.tenants?.accepted;
     const [code, { nodeId }] = [node.machine, this.node(name)];
     const ownNode = (): number => (node.machine === code && node.serving !== undefined ? nodeId : 0);
-    const machine = options?.machine;
-    return isDatabase(machine) ? this.machine() : machine && instancesOf(machine, () => this.client, ownNode);
-  }
-
-  /** The log of tenants means nothing to a machine, and the other way round. */
-  async #codeOf(options: { readonly machine?: unknown; readonly machines?: unknown }): Promise<LocalNode['machine']> {
-    this.#checkServesClients('machine');
-    const hasDatabase = this.#newestMachine instanceof LocalDatabase;
-    if (hasDatabase !== isDatabase(options.machine))
-      throw invalidArgument(
-        'machine',
-        `this cluster was started ${hasDatabase ? 'with' : 'without'} a database, which cannot change`,
-      );
-    return hasDatabase
-      ? await LocalDatabase.load(options, this.#options.runtime ?? systemRuntime)
-      : machinesByName(options);
+    const machine = options?.machine && this.#newestCode?.machines.get(DEFAULT_MACHINE);
+    return isDatabase(machine) ? this.client.machine() : machine && instancesOf(machine, () => this.client, ownNode);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */

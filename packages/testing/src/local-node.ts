@@ -1,13 +1,14 @@
 import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
-import { type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { storesOfMachines } from '@flotilla/machine/internal';
+import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { TemporaryFolder, TemporaryMember } from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
 import { InProcessNode } from './in-process-cluster.js';
-import { LocalDatabase } from './local-database.js';
+import type { LocalCode } from './local-code.js';
 import type { LocalDisk } from './local-disk.js';
 
 /** Creates the machine over bytes of one group, in its first state. */
@@ -20,7 +21,7 @@ type Serving = Pick<KvNode, 'node' | 'stop'> &
   Partial<Pick<KvNode, 'endpoint'>> & {
     readonly gateway?: Gateway;
     readonly machines?: Pick<ReturnType<typeof storesOfMachines>, 'groups' | 'startDueTimers'>;
-    readonly tenants?: TemporaryMember;
+    readonly tenants?: TemporaryMember | undefined;
     readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
   };
 
@@ -32,19 +33,43 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
   /** Set from the end of a start until a stop or crash begins. */
   serving: Serving | undefined;
   /** The code for the next start. */
-  machine: MachinesByName | ByteMachineFactory | LocalDatabase | undefined;
-  /** Has the files of its tenants, from its first start with a database on. */
+  machine: LocalCode | ByteMachineFactory | undefined;
+  /** Has the files of its tenants, from the first start at which its cluster has had a database. */
   #folder: TemporaryFolder | undefined;
 
   start(options: () => KvNodeOptions, forMachines?: MachineOptions): Promise<void> {
     return this.startProcess(async () => {
       const storage = await this.disk.open();
       const [{ machine }, all] = [this, { ...options(), storage }];
-      this.serving = await (machine instanceof LocalDatabase
-        ? serveTenants(machine, (this.#folder ??= machine.createFolder()), all)
-        : serve(machine, all, forMachines));
-      return this.serving;
+      if (typeof machine === 'object') return (this.serving = await this.#serveMachines(machine, all, forMachines));
+      return (this.serving = await (machine === undefined ? serveKeys(all) : serveBytes(machine, all)));
     });
+  }
+
+  async #serveMachines(
+    { machines: byName, databases, engine }: LocalCode,
+    options: KvNodeOptions & { readonly storage: NodeStorage },
+    forMachines: MachineOptions,
+  ): Promise<Serving> {
+    const opened = Promise.withResolvers<Gateway>();
+    const client: Gateway['client'] = async (call) => (await opened.promise).client(call);
+    const machines = storesOfMachines(byName, { ...forMachines, client });
+    const [{ groups, drain }, { runtime = systemRuntime, config }] = [machines, options];
+    const folder = engine && (this.#folder ??= engine.createFolder());
+    // No node here runs release 0.8, so only a limit on the level calls for its formats.
+    const isOfTenantsAlone = (config.maxClusterLevel ?? Infinity) < FeatureLevel.databases;
+    const parts = { groups, runtime, databases, client, isOfTenantsAlone, markFolder: () => Promise.resolve() };
+    const tenants = folder && (await engine.startMember(folder, parts));
+    const storage =
+      folder === undefined ? options.storage : { ...options.storage, machineFolders: folder.machineFolders };
+    try {
+      const serving = await serveKeys({ ...options, storage, groups });
+      opened.resolve(serving.gateway);
+      return { ...serving, drain, machines, tenants, stop: () => serving.stop().finally(() => tenants?.stop()) };
+    } catch (error) {
+      tenants?.stop();
+      throw error;
+    }
   }
 
   /** The timers of a real runtime cannot be halted, so the node is stopped once it has lost its network and disk. */
@@ -84,47 +109,12 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
   }
 }
 
-async function serve(
-  machine: MachinesByName | ByteMachineFactory | undefined,
-  options: KvNodeOptions,
-  forMachines?: MachineOptions,
-): Promise<Serving> {
-  if (machine === undefined) return serveKeys(options);
-  if (typeof machine === 'object') {
-    const opened = Promise.withResolvers<Gateway>();
-    const machines = storesOfMachines(machine, {
-      ...forMachines,
-      client: async (call) => (await opened.promise).client(call),
-    });
-    const { groups, drain } = machines;
-    const serving = await serveKeys({ ...options, groups });
-    opened.resolve(serving.gateway);
-    return { ...serving, drain, machines };
-  }
+async function serveBytes(machine: ByteMachineFactory, options: KvNodeOptions): Promise<Serving> {
   const node = await ClusterNode.start({
     ...options,
     stateMachine: (group) => new SessionStateMachine(machine(group)),
   });
   return { node, stop: () => node.stop() };
-}
-
-async function serveTenants(
-  database: LocalDatabase,
-  folder: TemporaryFolder,
-  options: KvNodeOptions & { readonly storage: NodeStorage },
-): Promise<Serving> {
-  const opened = Promise.withResolvers<Gateway>();
-  const client: Gateway['client'] = async (call) => (await opened.promise).client(call);
-  const tenants = await database.startMember(folder, options.runtime ?? systemRuntime, client);
-  const storage = { ...options.storage, machineFolders: folder.machineFolders };
-  try {
-    const serving = await serveKeys({ ...options, storage, groups: tenants.groups, history: tenants.history });
-    opened.resolve(serving.gateway);
-    return { ...serving, tenants, stop: () => serving.stop().finally(() => tenants.stop()) };
-  } catch (error) {
-    tenants.stop();
-    throw error;
-  }
 }
 
 async function serveKeys(options: KvNodeOptions): Promise<Serving & { readonly gateway: Gateway }> {

@@ -5,7 +5,6 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { afterEach, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
 import { LocalCluster } from './index.js';
-import { defineMachine } from '@flotilla/machine';
 
 const notes = {
   migrations: ['CREATE TABLE notes (text TEXT)'],
@@ -89,12 +88,7 @@ test('a bad release is refused at its first node, and a release that was taken b
   expect(await world.settle(play())).toEqual([{ text: 'one!', stars: 0 }]);
 });
 
-test('a failing migration, and a database beside a machine, are refused', async () => {
-  const machine = defineMachine({ initial: () => ({}), commands: {} });
+test('a failing migration is refused', async () => {
   const broken = LocalCluster.start({ machine: { ...notes, migrations: ['CREATE NOTHING'] } });
   await expect(broken).rejects.toMatchObject({ code: 'InvalidConfig' });
-  const mixed = LocalCluster.start({ machine: notes, machines: { machine } } as never);
-  await expect(mixed).rejects.toMatchObject({ code: 'InvalidArgument', details: { argument: 'machines' } });
-  await using cluster = await LocalCluster.start({ machine: notes, nodes: 1 });
-  await expect(cluster.restart('n1', { machine })).rejects.toMatchObject({ code: 'InvalidArgument' });
 });

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, symlinkSync, mkdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { repository } from '@flotilla/fleet';
 import { build } from 'esbuild';
@@ -31,6 +31,20 @@ export async function buildLibrary(commit: string, folder: string, entry = 'inde
 }
 
 async function bundle(commit: string, folder: string, entry: string, outfile: string): Promise<void> {
+  if (!existsSync(join(folder, 'node_modules'))) unpack(commit, folder);
+  await build({
+    entryPoints: [join(folder, entry)],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    conditions: ['@flotilla/source'],
+    external: dependencies(folder),
+    logLevel: 'error',
+  });
+}
+
+function unpack(commit: string, folder: string): void {
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
   const sources = execFileSync('git', ['archive', commit, 'packages', 'apps/server', 'tsconfig.base.json'], {
     cwd: repository,
@@ -46,16 +60,6 @@ async function bundle(commit: string, folder: string, entry: string, outfile: st
     mkdirSync(dirname(link), { recursive: true });
     symlinkSync(join(installed, name), link, 'junction');
   }
-  await build({
-    entryPoints: [join(folder, entry)],
-    outfile,
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    conditions: ['@flotilla/source'],
-    external: dependencies(folder),
-    logLevel: 'error',
-  });
 }
 
 /** The third-party dependencies of the release's packages. */

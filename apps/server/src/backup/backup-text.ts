@@ -11,9 +11,8 @@ export function contentText(
   { keys, bytes, tenants }: Pick<BackupSummary, 'keys' | 'bytes' | 'tenants'>,
   groups?: number,
 ): string {
-  const count =
-    tenants === undefined ? `${keys} keys` : `${tenants.count} ${tenants.count === 1 ? 'tenant' : 'tenants'}`;
-  return `${count}${groups === undefined ? '' : ` of ${groups} groups`}, ${byteSize(tenants?.bytes ?? bytes)}`;
+  const files = tenants === undefined ? '' : `${tenants.count} ${tenants.count === 1 ? 'tenant' : 'tenants'} and `;
+  return `${files}${keys} keys${groups === undefined ? '' : ` of ${groups} groups`}, ${byteSize(bytes + (tenants?.bytes ?? 0))}`;
 }
 
 export function warningsOf(exactness: Exactness, tenants: BackupTenants | undefined): string[] {

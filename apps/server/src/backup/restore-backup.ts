@@ -99,7 +99,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       quotaBytes: options.quotaBytes,
     },
   );
-  for (const { storage } of nodes) await claimFolder(storage.catalog, head.hasTenants === true ? 'tenants' : 'stores');
+  const kind = head.hasDatabases === true ? 'databases' : head.hasTenants === true ? 'tenants' : 'stores';
+  for (const { storage } of nodes) await claimFolder(storage.catalog, kind);
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());

@@ -130,21 +130,22 @@ function summaryText(
   const rows = groups.map((group) => [
     group.group,
     group.revision,
-    group.tenants?.count ?? group.keys,
-    byteSize((group.tenants ?? group).bytes),
+    ...(tenants === undefined ? [] : [group.tenants?.count ?? 0]),
+    group.keys,
+    byteSize(group.bytes + (group.tenants?.bytes ?? 0)),
   ]);
   return [
     `Backup of cluster ${clusterId}\n`,
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${contentText(summary)}; every checksum is right\n`,
     `${exactnessText(summary.exactness)}\n`,
-    tenants === undefined ? `waiting effects: ${waitingEffects}, waiting messages: ${waitingMessages}\n` : '',
+    `waiting effects: ${waitingEffects}, waiting messages: ${waitingMessages}\n`,
     ...warningsOf('exact', tenants).map((warning) => `${warning}\n`),
     keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
     expiringKeys === 0 ? '' : `keys with a time to live: ${expiringKeys}\n`,
     expiredKeys === 0 ? '' : `keys that have expired since, which a restore leaves out: ${expiredKeys}\n`,
     `${access === undefined ? WITHOUT_ACCESS : accessText(access)}\n`,
     '\n',
-    table(['GROUP', 'REVISION', tenants === undefined ? 'KEYS' : 'TENANTS', 'SIZE'], rows),
+    table(['GROUP', 'REVISION', ...(tenants === undefined ? [] : ['TENANTS']), 'KEYS', 'SIZE'], rows),
   ].join('');
 }

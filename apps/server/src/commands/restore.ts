@@ -128,11 +128,7 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
     });
   }
   line(`${dataFolder}: ${contentText({ keys, bytes, ...(tenants && { tenants }) }, groups.length)}`);
-  line(
-    tenants === undefined
-      ? effectsText(waiting.waitingEffects, options)
-      : `Its members are your program, with numGroups: ${groups.length}.`,
-  );
+  line(effectsText(waiting.waitingEffects, options));
   if (waiting.waitingMessages > 0)
     line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
   if (access !== undefined && !isEmptyAccess(access))
@@ -146,6 +142,7 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
     line(`Left out: ${expiredKeys} ${expiredKeys === 1 ? 'key that has' : 'keys that have'} expired.`);
   if (tenants === undefined)
     line('If the cluster ran state machines, its servers are your program: flotilla serve cannot run them.');
+  else line('Its members are your program, with the same databases.');
   if (options.servers === undefined) {
     line(
       `Start the first server of cluster ${clusterId} with it, then others with empty folders, existingCluster (--existing-cluster), and this one as seed.`,

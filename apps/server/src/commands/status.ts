@@ -1,5 +1,6 @@
 import type { GroupSummary, NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import { printable } from '@flotilla/node/internal';
 import {
   type ClusterHealth,
   clusterHealth,
@@ -11,11 +12,13 @@ import {
   problemText,
   releaseOf,
   reportsOf,
+  databaseTotals,
   tenantTotals,
   type TrailingReplica,
   trailingReplicas,
   trailsBy,
 } from '@flotilla/node/internal/health';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { statusesOf } from '../cli/connection.js';
@@ -41,6 +44,7 @@ export function statusCommand(): Command {
     const leaderless = groups.filter((group) => group.leader === undefined).map((group) => group.group);
     const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
     const tenants = tenantTotals(reportsOf(answers));
+    const databases = databaseTotals(reportsOf(answers));
     if (options.json === true) {
       json({
         nodes: nodes.map((node) => nodeJson(node, names)),
@@ -48,7 +52,7 @@ export function statusCommand(): Command {
         leaderless,
         replicationFactor: replicationFactor ?? null,
         health,
-        ...(tenants && { tenants }),
+        ...(tenants && { tenants, databases }),
       });
     } else {
       process.stdout.write(nodeTable(nodes, groups, names));
@@ -58,9 +62,13 @@ export function statusCommand(): Command {
       const trailing = trailingReplicas(groups);
       if (trailing.length > 0) process.stdout.write(`${trailingTable(trailing, names)}\n`);
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
-      if (tenants !== undefined)
-        line(`${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}${tenantsText(tenants)}`);
-      for (const text of releaseLines(tenants?.releases ?? [], (node) => idAndName(node, names))) line(text);
+      for (const [name, totals] of Object.entries(databases)) {
+        const isNamed = name !== DEFAULT_MACHINE || Object.keys(databases).length > 1;
+        const where = `${isNamed ? `database ${printable(name)}: ` : ''}${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}`;
+        line(where + tenantsText(totals));
+        for (const text of releaseLines(totals.releases, (node) => idAndName(node, names)))
+          line(isNamed ? `  ${text}` : text);
+      }
       for (const problem of health.problems) line(problemText(problem));
       for (const step of healingSteps(answers)) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);

@@ -1,11 +1,13 @@
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { FlotillaClient } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { printable } from '@flotilla/node/internal';
-import { idAndName, nodeNames, reportsOf, tenantTotals } from '@flotilla/node/internal/health';
+import { databaseTotals, idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
 import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import {
   checkTenantKey,
@@ -28,11 +30,15 @@ import { migrateAll } from './migrate-all.js';
 const KEY_HELP = 'the key of the tenant, if it has one';
 const PAGE_TENANTS = 256;
 
-interface ChangeOptions extends ConnectionOptions {
+interface TenantOptions extends ConnectionOptions {
+  readonly database?: string;
+}
+
+interface ChangeOptions extends TenantOptions {
   readonly yes?: boolean;
 }
 
-/** `flotilla tenant`: the databases of a cluster that has one for each tenant. It needs none of their code. */
+/** `flotilla tenant`: the tenants of a cluster's databases. It needs none of their code. */
 export function tenantCommand(): Command {
   return commandGroup('tenant', 'list, copy, replace, remove, vacuum and migrate the SQLite databases of tenants', [
     listCommand(),
@@ -41,22 +47,22 @@ export function tenantCommand(): Command {
     copyFromCommand(),
     removeCommand(),
     vacuumCommand(),
-    clusterCommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
-      (options: ConnectionOptions) =>
-        withTenants(options, (client) => migrateAll(client.machine(), 'tenants', options)),
+    subcommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
+      (options: TenantOptions) =>
+        withTenants(options, (client, database) => migrateAll(client.machine(database), 'tenants', options)),
     ),
   ]);
 }
 
 function listCommand(): Command {
-  return clusterCommand('list', 'print the key, the size in bytes, the migrations and the last change of each tenant')
+  return subcommand('list', 'print the key, the size in bytes, the migrations and the last change of each tenant')
     .option('--prefix <text>', 'only the keys that begin like this')
     .option('--limit <n>', 'at most this many', wholeNumber(1))
-    .action((options: ConnectionOptions & { readonly prefix?: string; readonly limit?: number }) =>
-      withTenants(options, async (client) => {
+    .action((options: TenantOptions & { readonly prefix?: string; readonly limit?: number }) =>
+      withTenants(options, async (client, database) => {
         const { prefix = '' } = options;
         for (let [left, cursor] = [options.limit ?? Infinity, undefined as string | undefined]; left > 0;) {
-          const page = await tenantPage(client, { prefix, limit: Math.min(left, PAGE_TENANTS), cursor });
+          const page = await tenantPage(client, database, { prefix, limit: Math.min(left, PAGE_TENANTS), cursor });
           for (const facts of page.tenants) {
             const { key, bytes, migrations, changedAtMs } = facts;
             if (options.json === true) json(facts);
@@ -71,11 +77,11 @@ function listCommand(): Command {
 }
 
 function showCommand(): Command {
-  return clusterCommand('show', 'print the size and the migrations of a tenant, and the members that have it')
+  return subcommand('show', 'print the size and the migrations of a tenant, and the members that have it')
     .argument('[key]', KEY_HELP)
-    .action((given: string | undefined, options: ConnectionOptions) =>
-      withTenants(options, async (client) => {
-        const key = checkTenantKey(given);
+    .action((given: string | undefined, options: TenantOptions) =>
+      withTenants(options, async (client, database) => {
+        const key = checkTenantKey(given, database);
         const facts = await existing(client, key);
         const answers = await client.admin.statuses();
         const group = client.layout.vshards[vshardOfKey(headOfTenant(key))];
@@ -91,7 +97,7 @@ function showCommand(): Command {
 }
 
 function copyToCommand(): Command {
-  return clusterCommand('copy-to', 'write a tenant to a new, ordinary SQLite file, as of one moment')
+  return subcommand('copy-to', 'write a tenant to a new, ordinary SQLite file, as of one moment')
     .argument('<file>', 'the file to write; it must not exist')
     .argument('[key]', KEY_HELP)
     .addOption(
@@ -103,10 +109,10 @@ function copyToCommand(): Command {
       (
         file: string,
         given: string | undefined,
-        options: ConnectionOptions & { readonly consistency: 'linearizable' | 'stale' },
+        options: TenantOptions & { readonly consistency: 'linearizable' | 'stale' },
       ) =>
-        withTenants(options, async (client) => {
-          const [key, { consistency }] = [checkTenantKey(given), options];
+        withTenants(options, async (client, database) => {
+          const [key, { consistency }] = [checkTenantKey(given, database), options];
           if (consistency !== 'stale') await existing(client, key);
           const bytes = await copyTenantToFile(callerPartsOf(client), key, resolve(file), {
             consistency,
@@ -120,8 +126,8 @@ function copyToCommand(): Command {
 }
 
 function copyFromCommand(): Command {
-  return clusterCommand('copy-from', 'create a tenant from a SQLite file, or replace it in one step')
-    .argument('<file>', 'a database that no program has open')
+  return subcommand('copy-from', 'create a tenant from a SQLite file or a backup, or replace it in one step')
+    .argument('<file>', 'a database that no program has open, or a file of flotilla backup')
     .argument('[key]', KEY_HELP)
     .option(
       '--baseline <n>',
@@ -129,46 +135,52 @@ function copyFromCommand(): Command {
       wholeNumber(0),
       0,
     )
+    .option('--source-key <key>', 'the tenant to take from a backup, if it has another key there')
     .option('--yes', 'replace a tenant that exists; without it, ask')
-    .action((file: string, given: string | undefined, options: ChangeOptions & { readonly baseline: number }) =>
-      withTenants(options, async (client) => {
-        const key = checkTenantKey(given);
-        const replaced = (await factsOfTenant(client, key)) !== undefined;
-        if (replaced && !(await confirmed(`Replace ${tenantName(key)}?`, options))) return;
-        const bytes = await copyFileToTenant(
-          callerPartsOf(client),
-          key,
-          { path: resolve(file), baseline: options.baseline },
-          {},
-        );
-        printResult(options, { file, key: given ?? null, bytes, replaced }, [
-          `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
-        ]);
-      }),
+    .action(
+      (
+        file: string,
+        given: string | undefined,
+        options: ChangeOptions & { readonly baseline: number; readonly sourceKey?: string },
+      ) =>
+        withTenants(options, async (client, database) => {
+          const key = checkTenantKey(given, database);
+          const replaced = (await factsOfTenant(client, key)) !== undefined;
+          if (replaced && !(await confirmed(`Replace ${tenantName(key)}?`, options))) return;
+          const bytes = await copyFileToTenant(
+            callerPartsOf(client),
+            key,
+            { path: resolve(file), baseline: options.baseline, sourceKey: options.sourceKey, scratch: tmpdir() },
+            { signal: interruption() },
+          );
+          printResult(options, { file, key: given ?? null, bytes, replaced }, [
+            `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
+          ]);
+        }),
     );
 }
 
 function removeCommand(): Command {
-  return clusterCommand('remove', 'delete a tenant from the disks of all members')
+  return subcommand('remove', 'delete a tenant from the disks of all members')
     .argument('[key]', KEY_HELP)
     .option('--yes', 'do it; without it, ask')
     .action((given: string | undefined, options: ChangeOptions) =>
-      withTenants(options, async (client) => {
-        const key = checkTenantKey(given);
+      withTenants(options, async (client, database) => {
+        const key = checkTenantKey(given, database);
         const { bytes } = await existing(client, key);
         if (!(await confirmed(`Remove ${tenantName(key)}, which has ${byteSize(bytes)}?`, options))) return;
-        const removed = await client.machine().remove(given);
+        const removed = await client.machine(database).remove(given);
         printResult(options, { key: given ?? null, removed }, [`removed ${tenantName(key)}`]);
       }),
     );
 }
 
 function vacuumCommand(): Command {
-  return clusterCommand('vacuum', 'give the free pages of a tenant back to the disks; its calls wait meanwhile')
+  return subcommand('vacuum', 'give the free pages of a tenant back to the disks; its calls wait meanwhile')
     .argument('[key]', KEY_HELP)
-    .action((given: string | undefined, options: ConnectionOptions) =>
-      withTenants(options, async (client) => {
-        const key = checkTenantKey(given);
+    .action((given: string | undefined, options: TenantOptions) =>
+      withTenants(options, async (client, database) => {
+        const key = checkTenantKey(given, database);
         await existing(client, key);
         const { bytesBefore, bytes } = await vacuumTenant(client, key, { signal: interruption() });
         printResult(options, { key: given ?? null, bytesBefore, bytes }, [
@@ -184,15 +196,29 @@ async function existing(client: FlotillaClient, key: string): Promise<TenantFact
   return facts;
 }
 
-/** In any other cluster, the same keys name the instances of a machine. */
-function withTenants(options: ConnectionOptions, work: (client: FlotillaClient) => Promise<void>): Promise<void> {
+function subcommand(name: string, description: string): Command {
+  return clusterCommand(name, description).option(
+    '--database <name>',
+    'its name in machines; needed if the cluster has several',
+  );
+}
+
+/** Under any other name than that of a database, the same keys name the instances of a machine. */
+function withTenants(
+  options: TenantOptions,
+  work: (client: FlotillaClient, database: string) => Promise<void>,
+): Promise<void> {
   return withClient(options, async (client) => {
     const reports = reportsOf(await client.admin.statuses());
-    if (reports.length > 0 && tenantTotals(reports) === undefined)
+    const names = Object.keys(databaseTotals(reports));
+    const { database = names.length === 1 ? (names[0] as string) : DEFAULT_MACHINE } = options;
+    if (reports.length > 0 && names.length === 0)
       throw invalidArgument(
         'endpoints',
-        'this cluster has no tenants. Only members of replicateSqlite with numGroups have them',
+        'this cluster has no tenants, since its members run no result of defineDatabase',
       );
-    await work(client);
+    if (reports.length > 0 && !names.includes(database))
+      throw invalidArgument('database', `give --database with one of ${names.join(', ')}`);
+    await work(client, database);
   });
 }

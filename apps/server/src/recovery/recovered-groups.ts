@@ -5,7 +5,7 @@ import { groupsThatDeferCalls } from '@flotilla/machine/internal';
 import { claimFolder, kindOfFolder } from '@flotilla/node/internal';
 import type { Catalog } from '@flotilla/storage';
 import { nodeDisk } from '@flotilla/storage-node/internal';
-import { groupsToRecover } from '@flotilla/tenants/internal';
+import { keepTenantsForRecovery } from '@flotilla/tenants/internal';
 
 interface RecoveredGroups extends AsyncDisposable {
   readonly groups: KvGroups;
@@ -14,9 +14,10 @@ interface RecoveredGroups extends AsyncDisposable {
 
 /** The state machines that can replay the logs of a data folder. @throws InvalidConfig if only its own program can */
 export async function groupsIn(dataFolder: string, catalog: Catalog): Promise<RecoveredGroups> {
-  if ((await kindOfFolder(catalog)) !== 'tenants') {
+  const [kind, groups] = [await kindOfFolder(catalog), groupsThatDeferCalls()];
+  if (kind !== 'tenants' && kind !== 'databases') {
     await claimFolder(catalog, 'stores');
-    return { groups: groupsThatDeferCalls(), folders: undefined, [Symbol.asyncDispose]: () => Promise.resolve() };
+    return { groups, folders: undefined, [Symbol.asyncDispose]: () => Promise.resolve() };
   }
   const copy = join(dataFolder, 'machines', 'scratch', 'recovery');
   // Only the snapshots that are made from the copies must be durable.
@@ -25,5 +26,6 @@ export async function groupsIn(dataFolder: string, catalog: Catalog): Promise<Re
     own: (group: number) => join(dataFolder, 'machines', `group-${group}`),
     empty: () => disk.removeFolder(copy).then(() => copy),
   };
-  return { groups: groupsToRecover(disk), folders, [Symbol.asyncDispose]: () => disk.removeFolder(copy) };
+  keepTenantsForRecovery(groups, disk, kind === 'tenants');
+  return { groups, folders, [Symbol.asyncDispose]: () => disk.removeFolder(copy) };
 }

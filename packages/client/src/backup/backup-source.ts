@@ -30,6 +30,8 @@ export interface BackupSource {
   pages(group: number): AsyncIterable<GroupPage>;
   /** The node whose replica gives the pages, if it is one in particular. */
   nodeOf?(group: number): number | undefined;
+  /** Present if it has a moment. Keeps that while the files of a group are copied. */
+  readonly renew?: () => void;
   /** Tells the servers that no more pages will be read. Never rejects. */
   release?(): Promise<void>;
 }

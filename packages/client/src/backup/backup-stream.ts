@@ -54,7 +54,7 @@ export function backupStream(
     ...program,
     ...(tenantsOf && {
       tenantsOf(group) {
-        copiesTenants ||= group.keys.length > 0;
+        copiesTenants ||= group.records.length > 0;
         return tenantsOf(group);
       },
     }),

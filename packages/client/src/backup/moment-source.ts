@@ -48,7 +48,7 @@ export class MomentSource implements BackupSource {
     let replica = nextReplica();
     let from: Uint8Array = new Uint8Array(0);
     for (let refusals = 0; refusals < (view.routing?.groups.get(group)?.voters.length ?? 1);) {
-      this.#renewIfDue();
+      this.renew();
       const page = await pageIfKept(replica, revision, from);
       if (page === undefined) {
         refusals++;
@@ -63,12 +63,12 @@ export class MomentSource implements BackupSource {
   }
 
   /** Progress renews the moment, and no timer does: an abandoned backup must not keep memory on the servers. */
-  #renewIfDue(): void {
+  readonly renew = (): void => {
     const now = this.#context.runtime.now();
     if (this.#renewal !== undefined || now < this.#renewedAt + RENEW_MS) return;
     this.#renewedAt = now;
     this.#renewal = this.#coordinators.keep(this.#id, this.#groupsLeft).then(() => (this.#renewal = undefined));
-  }
+  };
 
   async release(): Promise<void> {
     await this.#renewal;
@@ -87,7 +87,7 @@ async function pageIfKept(replica: Replicas, revision: number, from: Uint8Array)
   }
 }
 
-function momentLost(group: number, revision: number): FlotillaError<'Compacted'> {
+export function momentLost(group: number, revision: number): FlotillaError<'Compacted'> {
   return new FlotillaError('Compacted', {
     message: `no replica of group ${group} has the moment of the backup any more`,
     details: { revision, compactRevision: revision + 1 },

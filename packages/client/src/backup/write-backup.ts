@@ -1,5 +1,6 @@
 import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
+import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {
   type BackupGroup,
   type BackupHead,
@@ -7,10 +8,15 @@ import {
   type BackupSummary,
   BackupWriter,
   FeatureLevel,
+  groupOfKeyspace,
+  isStoredMachineKey,
+  keyspaceOfKey,
   readStoredPairs,
   summaryOf,
   type TenantBlock,
   TenantTally,
+  toOneByteString,
+  upkeepKeyspace,
 } from '@flotilla/protocol/internal';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { callerOf } from '../admin/flotilla-admin.js';
@@ -46,10 +52,13 @@ export interface WriteBackupOptions extends BackupContext {
 
 /** A group whose pairs were written. */
 export interface GroupWithTenants extends BackupContext {
-  /** The stored keys of those pairs. */
-  readonly keys: readonly Uint8Array[];
-  /** Their values, in the same order. Those that expire, which may be large, are left out. */
-  readonly values: readonly (Uint8Array | undefined)[];
+  readonly group: number;
+  /** Those that may be the records of tenants, with their stored keys. */
+  readonly records: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
+  /** Only without a moment: the stored keys of the records of idempotency keys. */
+  readonly upkeepKeys: readonly Uint8Array[];
+  /** Only with a moment. Call it before each step. */
+  readonly renewMoment: (() => void) | undefined;
   /** The revision at which they were read. */
   readonly revision: number;
   /** Reads its pairs again, as they are then. */
@@ -81,9 +90,12 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
     // Until then, the cluster may go back to release 0.8, which must be able to restore it.
     source.answers.some((answer) => hasLevel(answer, FeatureLevel.packedPages)),
   );
-  const start = writer.mark;
+  const [start, hadTenants] = [writer.mark, hasTenants(source.answers)];
   for (let lostMoments = 0, lostReplicas = 0; ;) {
     const { layout, answers, exactness } = source;
+    // The first bytes of the file say whether it has tenants.
+    if (hasTenants(answers) !== hadTenants)
+      throw notReady('the cluster got its first database during the backup. Run it again');
     try {
       await rewind(options, writer, start);
       let summary: BackupSummary;
@@ -133,11 +145,12 @@ async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promi
   }
   const answers = await statusesOf(options);
   const coordinators = new Coordinators(options, answers);
-  const found = hasTenants(answers)
-    ? 'tenants'
-    : lostMoments < LOST_MOMENTS_MAX
-      ? await coordinators.findMoment()
-      : 'no-moment';
+  const found =
+    hasTenants(answers) && !answers.some((answer) => hasLevel(answer, FeatureLevel.databases))
+      ? 'tenants'
+      : lostMoments < LOST_MOMENTS_MAX
+        ? await coordinators.findMoment()
+        : 'no-moment';
   if (typeof found === 'object') return new MomentSource(options, answers, coordinators, found);
   return {
     exactness: found,
@@ -191,24 +204,24 @@ async function writeGroups(
   invariant(head.hasTenants !== true || tenantsOf !== undefined, 'the writer of a backup can copy tenants');
   await output.write(writer.head(head));
   const summaries: BackupGroup[] = [];
+  const keepsUpkeepKeys = head.hasTenants === true && source.renew === undefined;
   let keysBefore = 0;
   for (const group of head.groups) {
     const { mark } = writer;
     let summary = { group, revision: 0, keys: 0, bytes: 0 };
-    let keys: Uint8Array[] = [];
-    let values: (Uint8Array | undefined)[] = [];
+    let records: GroupWithTenants['records'][number][] = [];
+    let upkeepKeys: Uint8Array[] = [];
     for await (const { first, revision, pairs } of source.pages(group)) {
       if (first) {
         await rewind(options, writer, mark);
         await output.write(writer.group(group, revision));
-        [summary, keys, values] = [{ group, revision, keys: 0, bytes: 0 }, [], []];
+        [summary, records, upkeepKeys] = [{ group, revision, keys: 0, bytes: 0 }, [], []];
       }
       for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
         if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
-        if (head.hasTenants === true) {
-          keys.push(new Uint8Array(key));
-          values.push(expiresAt === undefined ? new Uint8Array(value) : undefined);
-        }
+        if (value[0] === TENANT_HEAD_FORMAT && head.hasTenants === true && isStoredMachineKey(toOneByteString(key)))
+          records.push({ key: new Uint8Array(key), value: new Uint8Array(value) });
+        if (keepsUpkeepKeys && isUpkeepKey(key)) upkeepKeys.push(new Uint8Array(key));
         summary.keys++;
         summary.bytes += key.length + value.length;
       }
@@ -217,7 +230,16 @@ async function writeGroups(
     }
     const files = new TenantTally();
     const pages: GroupWithTenants['pages'] = () => source.pages(group);
-    const read = { ...options, keys, values, revision: summary.revision, pages, node: source.nodeOf?.(group) };
+    const read = {
+      ...options,
+      group,
+      records,
+      upkeepKeys,
+      revision: summary.revision,
+      pages,
+      node: source.nodeOf?.(group),
+      renewMoment: source.renew,
+    };
     for await (const block of tenantsOf?.(read) ?? []) {
       await output.write(writer.tenant(block));
       files.add(block);
@@ -227,6 +249,13 @@ async function writeGroups(
     summaries.push(head.hasTenants === true ? { ...summary, tenants: files.tenants } : summary);
   }
   return summaryOf(head, summaries, source.exactness);
+}
+
+/** Whether a stored key is in the keyspace in which a group has the records of idempotency keys. */
+export function isUpkeepKey(key: Uint8Array): boolean {
+  const keyspace = keyspaceOfKey(toOneByteString(key.subarray(0, 8)));
+  const group = groupOfKeyspace(keyspace);
+  return group !== undefined && keyspace === upkeepKeyspace(group);
 }
 
 /** Drops what a file has behind the mark. A stream keeps it, and its reader drops it when the part begins again. */

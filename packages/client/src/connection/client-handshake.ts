@@ -34,7 +34,10 @@ export function clientHandshake(client: ClusterIdentity, isHop: boolean = false)
         // Level 2: this client follows splits.
         capabilities: [
           ...levelCapabilities(2),
-          role | ClientCapability.readsGenerations | ClientCapability.followsKeyspaces,
+          role |
+            ClientCapability.readsGenerations |
+            ClientCapability.followsKeyspaces |
+            ClientCapability.backsUpDatabases,
         ],
       }),
     verify: (bytes, remote) => {

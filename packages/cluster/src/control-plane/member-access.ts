@@ -8,6 +8,7 @@ import type { Peers } from './control/peers.js';
 import type { ClusterEvent } from './events/cluster-event.js';
 import { raiseLevelWithout } from './members/level-raising.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
+import { replicaHolders } from './metadata/databases-mark.js';
 import { retriesIn } from './node/key-calls.js';
 
 /** The other members of a node's cluster; undefined until it belongs to one. */
@@ -57,6 +58,21 @@ export function reportEvent(node: ClusterNode, event: ClusterEvent): void {
 /** Records in group 0 that a backup was completed. It needs `FeatureLevel.exactBackups`. */
 export async function recordBackup(node: ClusterNode, wallClockMs: number, wait: WaitOptions): Promise<void> {
   await node.internals().requireMember().control.metadata.propose({ kind: 'backup', wallClockMs }, wait);
+}
+
+/** Whether group 0 has noted that the cluster has databases, as far as this node knows. */
+export function hasDatabases(node: ClusterNode): boolean {
+  return node.internals().view.state.hasDatabases;
+}
+
+/** The nodes that must keep files before that. */
+export function replicaHoldersOf(node: ClusterNode): readonly number[] {
+  return replicaHolders(node.internals().view.state);
+}
+
+/** Notes it. It needs `FeatureLevel.databases`. Rejects with NotReady unless all holders are among `nodes`. */
+export async function recordDatabases(node: ClusterNode, nodes: readonly number[], wait: WaitOptions): Promise<void> {
+  await node.internals().requireMember().control.metadata.propose({ kind: 'databases', nodes }, wait);
 }
 
 /** Repeats calls on behalf of a node. */

@@ -17,8 +17,10 @@ export interface RunningAhead {
   readonly hasLongWork: boolean;
   /** The nodes that could not serve all of the group now. */
   readonly unfitLeaders: readonly number[];
-  /** The most entries that it should get in one turn, since a short one may stand for much work. */
-  readonly entriesPerTurn: number;
+  /** Counts the entries that it has applied to files. A short one may stand for much work. */
+  readonly fileEntries: number;
+  /** True if its group must not be split, although it has `fork` for the splits from before. */
+  readonly refusesSplits: boolean;
 }
 
 /**

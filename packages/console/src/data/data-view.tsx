@@ -13,13 +13,14 @@ export type DataTab = 'keys' | 'locks' | 'machines' | 'work' | 'tenants';
 
 interface DataViewProps extends Omit<MachinesViewProps, 'api'> {
   readonly tab: DataTab;
+  readonly databases: readonly string[];
   /** Empty for none. */
   readonly token: string;
   readonly setToken: (token: string) => void;
 }
 
 /** The user's data, as far as the HTTP API shows it to this page. */
-export function DataView({ tab, token, setToken, ...machines }: DataViewProps): VNode {
+export function DataView({ tab, token, setToken, databases, ...machines }: DataViewProps): VNode {
   const api = useMemo(() => new ApiReader(token), [token]);
   // This first request also shows whether the API is on, and whether it needs a token.
   const reading = useReading((signal) => api.get<{ keyspaces: string[] }>('keyspaces', {}, signal), [api, tab]);
@@ -36,6 +37,7 @@ export function DataView({ tab, token, setToken, ...machines }: DataViewProps): 
     );
   }
   if (status === 401 && token === '') return <TokenForm use={setToken} />;
+  const database = databases.find((name) => name === machines.chosen) ?? databases[0];
   const keyspaces = reading.answer?.keyspaces ?? [];
   return (
     <>
@@ -43,7 +45,14 @@ export function DataView({ tab, token, setToken, ...machines }: DataViewProps): 
         {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'machines' ? <MachinesView api={api} {...machines} /> : null}
-        {tab === 'tenants' ? <TenantsView api={api} hasToken={token !== ''} /> : null}
+        {tab === 'tenants' && database !== undefined ? (
+          <TenantsView
+            key={database}
+            {...{ api, database, databases }}
+            choose={machines.choose}
+            hasToken={token !== ''}
+          />
+        ) : null}
         {tab === 'work' ? <WorkView api={api} /> : null}
       </Outcome>
       {token === '' ? null : (

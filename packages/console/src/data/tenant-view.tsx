@@ -20,7 +20,7 @@ const PAGE_ROWS = 20;
 interface TenantViewProps {
   readonly api: ApiReader;
   /** The parameters that name it in the HTTP API. */
-  readonly tenant: { readonly key: string | undefined };
+  readonly tenant: { readonly database: string; readonly key: string | undefined };
   readonly title: string;
   readonly close: () => void;
 }
@@ -42,7 +42,7 @@ export function TenantView({ api, tenant, title, close }: TenantViewProps): VNod
         </button>
       </h2>
       <Outcome reading={reading}>
-        <div class="tables">
+        <div class="choices">
           {tables.map((name) => (
             <button
               type="button"

@@ -20,8 +20,20 @@ type Act = (doing: string, work: () => Promise<string>) => void;
 /** The browser must have begun to save a file before its address ends (ms). */
 const SAVE_MS = 60_000;
 
-/** The tenants with their sizes, and what an operator can do with them. @param hasToken No token may make a backup */
-export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readonly hasToken: boolean }): VNode {
+interface OfDatabase {
+  readonly api: ApiReader;
+  readonly database: string;
+}
+
+interface TenantsViewProps extends OfDatabase {
+  readonly databases: readonly string[];
+  readonly choose: (database: string) => void;
+  /** No token may make a backup. */
+  readonly hasToken: boolean;
+}
+
+/** The tenants of one database with their sizes, and what an operator can do with them. */
+export function TenantsView({ api, database, databases, choose, hasToken }: TenantsViewProps): VNode {
   const [step, setStep] = useState<{ readonly text: string; readonly state: 'running' | 'done' | 'failed' }>();
   const [steps, setSteps] = useState(0);
   const [opened, open] = useState<Tenant>();
@@ -39,20 +51,25 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
     cursor: string | undefined,
     signal: AbortSignal,
   ): Promise<Page<Tenant, string>> => {
-    const page = await api.get<{ tenants: Tenant[]; cursor?: string }>('tenants', { prefix, cursor }, signal);
+    const page = await api.get<{ tenants: Tenant[]; cursor?: string }>('tenants', { database, prefix, cursor }, signal);
     return { entries: page.tenants, next: page.cursor };
   };
   const show = (tenants: readonly Tenant[]): VNode => (
     <Table
       of="figures"
       titles={['Tenant', 'Size', 'Migrations', 'Changed', 'Actions']}
-      rows={tenants.map((tenant) => rowOf(tenant, api, act, () => open(tenant)))}
+      rows={tenants.map((tenant) => rowOf(tenant, { api, database }, act, () => open(tenant)))}
     />
   );
   if (opened !== undefined) {
     const title = opened.key === null ? 'The tenant without a key' : printable(opened.key);
     return (
-      <TenantView api={api} tenant={{ key: opened.key ?? undefined }} title={title} close={() => open(undefined)} />
+      <TenantView
+        api={api}
+        tenant={{ database, key: opened.key ?? undefined }}
+        title={title}
+        close={() => open(undefined)}
+      />
     );
   }
   return (
@@ -65,10 +82,19 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
           {step.text}
         </p>
       )}
+      {databases.length === 1 ? null : (
+        <div class="choices" role="group" aria-label="Database">
+          {databases.map((name) => (
+            <button type="button" key={name} aria-pressed={name === database} onClick={() => choose(name)}>
+              {name}
+            </button>
+          ))}
+        </div>
+      )}
       <Listing read={read} show={show} ifEmpty="No tenants." changes={steps}>
         <Field label="Prefix" name="prefix" placeholder="any start" />
       </Listing>
-      <CopyFrom api={api} act={act} />
+      <CopyFrom {...{ api, database, act }} />
       <section class="card" aria-label="Backup">
         <h2>Backup</h2>
         <p class="note">
@@ -78,11 +104,11 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
             </>
           ) : (
             <a href="/v1/backup" download="flotilla.backup">
-              Download a backup of all tenants.
+              Download a backup of the whole cluster.
             </a>
           )}{' '}
           A restore makes the folder of a new cluster: <code>flotilla restore FILE --data-folder FOLDER</code>. To take
-          one tenant back, copy it out of that cluster, and in here.
+          one tenant back, copy the backup in above, with its key.
         </p>
       </section>
     </fieldset>
@@ -91,11 +117,11 @@ export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readon
 
 function rowOf(
   { key, bytes, migrations, changedAtMs }: Tenant,
-  api: ApiReader,
+  { api, database }: OfDatabase,
   act: Act,
   open: () => void,
 ): (VNode | string)[] {
-  const [name, query] = [nameOf(key), { key: key ?? undefined }];
+  const [name, query] = [nameOf(key), { database, key: key ?? undefined }];
   const copyOut = async (): Promise<string> => {
     const href = URL.createObjectURL(await (await api.send('GET', 'tenant', query)).blob());
     Object.assign(document.createElement('a'), { href, download: `${key ?? 'tenant'}.sqlite` }).click();
@@ -125,12 +151,12 @@ function rowOf(
   ];
 }
 
-function CopyFrom({ api, act }: { readonly api: ApiReader; readonly act: Act }): VNode {
+function CopyFrom({ api, database, act }: OfDatabase & { readonly act: Act }): VNode {
   const submit = (event: Event): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const [key, file] = [(form.get('key') as string) || undefined, form.get('file') as File];
-    const query = { key, baseline: (form.get('baseline') as string) || undefined };
+    const query = { database, key, baseline: (form.get('baseline') as string) || undefined };
     const name = nameOf(key ?? null);
     if (!confirm(`Make ${printable(file.name)} ${name}? If that exists, it is replaced.`)) return;
     act(`Copying to ${name}`, () => api.send('PUT', 'tenant', query, file).then(() => `Copied the file to ${name}.`));
@@ -140,7 +166,7 @@ function CopyFrom({ api, act }: { readonly api: ApiReader; readonly act: Act }):
       <h2>Create or replace a tenant</h2>
       <form class="search" onSubmit={submit}>
         <label>
-          SQLite file
+          SQLite file or backup
           <input name="file" type="file" required />
         </label>
         <Field label="Key" name="key" placeholder="none" />

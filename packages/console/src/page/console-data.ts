@@ -17,7 +17,10 @@ export type ConsoleStatus = Pick<
   readonly version: string;
   readonly uptimeMs: number;
   /** Set if the server runs typed machines, or has tenants. */
-  readonly machines?: { readonly tenants?: { readonly isDiskLow: boolean } };
+  readonly machines?: {
+    readonly tenants?: { readonly isDiskLow: boolean };
+    readonly databases?: Readonly<Record<string, unknown>>;
+  };
   readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number } | null;
   readonly memory?: {
     readonly state: 'room' | 'low' | 'exceeded';

@@ -49,14 +49,14 @@ export function ConsoleView(): VNode {
   // It stays in the page's memory, and is gone after a reload.
   const [token, setToken] = useState('');
   const [chosen, setChosen] = useState('');
-  const chooseMachine = (machine: string): void => {
-    setChosen(machine);
-    location.hash = 'machines';
-  };
   const period = Math.floor(timeMs / COUNT_EVERY_MS);
   const status = data?.status;
   const tenants = status?.machines?.tenants;
-  const hasTenants = tenants !== undefined;
+  const databases = Object.keys(status?.machines?.databases ?? {});
+  const chooseMachine = (machine: string): void => {
+    setChosen(machine);
+    location.hash = databases.includes(machine) ? 'tenants' : 'machines';
+  };
   const disk = tenants && status?.disk && <DiskView disk={status.disk} isLow={tenants.isDiskLow} />;
   return (
     <>
@@ -67,7 +67,7 @@ export function ConsoleView(): VNode {
             ? 'Console'
             : `The cluster as ${namesOf(status).get(status.id) ?? 'this server'} sees it`}
         </p>
-        <Tabs shown={tab} hasTenants={hasTenants} />
+        <Tabs shown={tab} hasTenants={databases.length > 0} />
       </header>
       <main class="console">
         <section class="card" role="status" data-testid="standing">
@@ -75,15 +75,13 @@ export function ConsoleView(): VNode {
         </section>
         {tab === 'cluster' ? null : (
           <>
-            <DataView {...{ tab, token, setToken, chosen, period }} choose={chooseMachine} />
+            <DataView {...{ tab, token, setToken, chosen, period, databases }} choose={chooseMachine} />
             {tab === 'tenants' ? disk : status?.memory && <MemoryView memory={status.memory} />}
           </>
         )}
         {status === undefined || tab !== 'cluster' ? null : (
           <>
-            {status.machines === undefined || hasTenants ? null : (
-              <ApplicationCard {...{ token, period }} choose={chooseMachine} />
-            )}
+            {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
             <div class="stage">
               <div class="card picture">
                 <Ring

@@ -9,8 +9,8 @@ const TITLES: Readonly<Record<Tab, string>> = {
   keys: 'Keys',
   locks: 'Locks',
   machines: 'Machines',
-  work: 'Work',
   tenants: 'Tenants',
+  work: 'Work',
 };
 
 /** The tab that the address names, so that links, reloads and the back button work. */
@@ -24,9 +24,8 @@ export function useTab(): Tab {
   return Object.hasOwn(TITLES, hash.slice(1)) ? (hash.slice(1) as Tab) : 'cluster';
 }
 
-/** @param hasTenants Such a cluster has no other data */
 export function Tabs({ shown, hasTenants }: { readonly shown: Tab; readonly hasTenants: boolean }): VNode {
-  const tabs = Object.entries(TITLES).filter(([tab]) => tab === 'cluster' || (tab === 'tenants') === hasTenants);
+  const tabs = Object.entries(TITLES).filter(([tab]) => tab !== 'tenants' || hasTenants);
   return (
     <nav class="tabs">
       {tabs.map(([tab, title]) => (

@@ -1,28 +1,46 @@
-// An operator's routes in a cluster with a database for each tenant. Their commands and queries are those of a machine.
+// An operator's routes for the tenants of databases. Their commands and queries use the routes of machines.
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { shown } from '@flotilla/errors/internal';
 import { rangeOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, headKeyOf, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import {
+  DEFAULT_MACHINE,
+  deleteRangeOperation,
+  headKeyOf,
+  prefixRange,
+  RESERVED_PREFIX,
+} from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { type EventStream, jsonReply, type Reply, reply } from '../exchange.js';
 import { reused } from '../idempotent-request.js';
 import { Refusal } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
-import type { ServedTenants } from '../served-tenants.js';
+import type { ServedDatabases, ServedTenants } from '../served-tenants.js';
 import { described, integer, NOT_EMPTY, optional } from './fields.js';
 import { FileTag } from './file-tag.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
 
 const KEY = optional(NOT_EMPTY, 'The key of the tenant, if it has one.');
 
-const headOf = ({ key }: { readonly key?: string | undefined }): string => headKeyOf(key);
+const DATABASE = optional(NOT_EMPTY, 'The name of the database in `machines`. Default: `default`.');
+
+interface Address {
+  readonly database?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+const headOf = ({ key, database }: Address): string => headKeyOf(key, database);
 
 const list = route({
   id: 'listTenants',
   method: 'GET',
   path: '/v1/tenants',
   summary: 'Lists a page of the tenants, with their sizes.',
-  input: v.strictObject({ prefix: optional(v.string(), 'Only the keys that begin like this.'), ...PAGING }),
+  input: v.strictObject({
+    database: DATABASE,
+    prefix: optional(v.string(), 'Only the keys that begin like this.'),
+    ...PAGING,
+  }),
   answer: v.object({
     tenants: v.array(
       v.object({
@@ -46,6 +64,7 @@ const rows = route({
   path: '/v1/tenant/rows',
   summary: 'Reads a page of one table of a tenant, as text.',
   input: v.strictObject({
+    database: DATABASE,
     key: KEY,
     table: optional(NOT_EMPTY, 'Default: the first by name.'),
     offset: optional(integer(0), 'How many rows to skip.'),
@@ -71,7 +90,7 @@ const copyOut = route({
   method: 'GET',
   path: '/v1/tenant',
   summary: 'Copies a tenant to an ordinary SQLite file, as of one moment.',
-  input: v.strictObject({ key: KEY }),
+  input: v.strictObject({ database: DATABASE, key: KEY }),
   answer: BYTES,
   async run(call) {
     const copy = await tenantsFor(call, 'read').copyOut(call.input.key, call.request.signal);
@@ -86,8 +105,9 @@ const replace = route({
   id: 'putTenant',
   method: 'PUT',
   path: '/v1/tenant',
-  summary: 'Creates a tenant from a SQLite file, or replaces it in one step.',
+  summary: 'Creates a tenant from a SQLite file or a backup, or replaces it in one step.',
   input: v.strictObject({
+    database: DATABASE,
     key: KEY,
     baseline: optional(integer(0), 'How many of the first migrations the file has, if no tool has noted that in it.'),
   }),
@@ -114,7 +134,7 @@ const remove = route({
   method: 'DELETE',
   path: '/v1/tenant',
   summary: 'Removes a tenant.',
-  input: v.strictObject({ key: KEY }),
+  input: v.strictObject({ database: DATABASE, key: KEY }),
   writes: 'in steps',
   keys: headOf,
   answer: v.object({ removed: described(v.boolean(), 'Whether it existed.') }),
@@ -127,12 +147,12 @@ const backup = route({
   id: 'backUpTenants',
   method: 'GET',
   path: '/v1/backup',
-  summary: 'Makes a backup of a cluster with tenants. No token may do that.',
+  summary: 'Makes a backup of a cluster with databases. No token may do that.',
   input: v.strictObject({}),
   answer: BYTES,
   async run(call) {
-    const tenants = tenantsFor(call, 'read');
-    if (call.visitor.gate === undefined) return download('backUpTenants', await tenants.backup());
+    const databases = databasesFor(call, 'read');
+    if (call.visitor.gate === undefined) return download('backUpTenants', await databases.backup());
     const action = 'export the cluster';
     throw new FlotillaError('PermissionDenied', {
       message: `no token may ${action}; use flotilla backup`,
@@ -143,15 +163,23 @@ const backup = route({
 
 export const TENANT_ROUTES: readonly Route[] = [list, rows, copyOut, replace, remove, backup];
 
+function tenantsFor(call: Call<Address>, verb: 'read' | 'write'): ServedTenants {
+  const [databases, { database = DEFAULT_MACHINE }] = [databasesFor(call, verb), call.input];
+  if (databases.names.includes(database)) return databases.tenantsOf(database);
+  const advice = `Give one of ${databases.names.join(', ')} in the parameter database`;
+  throw new Refusal(404, 'NotFound', `this member has no database ${shown(database)}. ${advice}`);
+}
+
 /** A token needs the right that would let it read or overwrite all instances of all machines. */
-function tenantsFor({ tenants, visitor: { gate } }: Call, verb: 'read' | 'write'): ServedTenants {
-  if (tenants === undefined) throw new Refusal(404, 'NotFound', 'this route is only served by a member with tenants');
+function databasesFor({ databases, visitor: { gate } }: Call, verb: 'read' | 'write'): ServedDatabases {
+  if (databases === undefined)
+    throw new Refusal(404, 'NotFound', 'this route is only served by a member with databases');
   const range = prefixRange(utf8Encode(RESERVED_PREFIX.machine));
   gate?.admitCommand(
     { keyspace: 0, operation: verb === 'read' ? rangeOperation(range) : deleteRangeOperation(range) },
     undefined,
   );
-  return tenants;
+  return databases;
 }
 
 function download(routeId: string, body: EventStream): Reply {

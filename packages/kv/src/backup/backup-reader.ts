@@ -61,7 +61,7 @@ interface Block {
 export async function* backupParts(chunks: AsyncIterable<Uint8Array>, name: string): BackupParts {
   const bytes = new BackupBytes(chunks, name);
   try {
-    return yield* parts(bytes, (await bytes.preamble()) >= TENANTS_BACKUP_VERSION);
+    return yield* parts(bytes, await bytes.preamble());
   } catch (error) {
     if (error instanceof MalformedBytes) throw bytes.damaged(error.message);
     throw error;
@@ -78,7 +78,8 @@ export async function* readBackup(
   return (yield* backupParts(chunks, name)).access;
 }
 
-async function* parts(bytes: BackupBytes, hasTenants: boolean): BackupParts {
+async function* parts(bytes: BackupBytes, version: number): BackupParts {
+  const hasTenants = version >= TENANTS_BACKUP_VERSION;
   /** Groups that have not ended yet, the next one last; undefined before the head. */
   let due: number[] | undefined;
   /** The group that has begun, its last key, and the kind of its last block of a tenant. */
@@ -89,7 +90,12 @@ async function* parts(bytes: BackupBytes, hasTenants: boolean): BackupParts {
     if (kind === BlockKind.Cluster) {
       const head = decode(HEAD, content);
       [due, open, exactness] = [head.groups.toReversed(), undefined, 'exact'];
-      yield { kind: 'head', head: hasTenants ? { ...head, hasTenants } : head };
+      yield {
+        kind: 'head',
+        head: hasTenants
+          ? { ...head, hasTenants, ...(version > TENANTS_BACKUP_VERSION && { hasDatabases: true }) }
+          : head,
+      };
     } else if (kind === BlockKind.Group && due !== undefined) {
       const { group, revision } = decode(GROUP_START, content);
       if (group !== due.at(-1)) throw bytes.damaged(`unexpected group ${group}`);

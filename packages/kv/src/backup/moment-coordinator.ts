@@ -10,6 +10,7 @@ import {
   CHECK_GROUPS,
   CONFIRM_MOMENT,
   PAUSE_WRITES,
+  KEEP_FILES,
   KEEP_MOMENT,
   type MomentPart,
   type RoutedGroup,
@@ -55,6 +56,8 @@ export class MomentCoordinator {
           groups: await leader.pause({ id, limitMs, groups }, signal),
         })),
       );
+      const groups = paused.flatMap((share) => share.groups).sort((a, b) => a.group - b.group);
+      await this.#keepFiles({ id, groups }, limitMs / 4);
       // This is the moment: each revision was committed before it, and each confirmation begins after it.
       const confirmed = await Promise.all(paused.map(({ leader, groups }) => leader.confirm({ id, groups }, signal)));
       if (confirmed.includes(false)) {
@@ -62,7 +65,6 @@ export class MomentCoordinator {
         throw notReady('a group took a write before all groups had pinned a revision');
       }
       this.#doublings = 0;
-      const groups = paused.flatMap((share) => share.groups).sort((a, b) => a.group - b.group);
       this.keep({ id, groups });
       const { vshards, keyspaces } = routing;
       return { id, groups, vshards, ...(keyspaces && { keyspaces }) };
@@ -80,6 +82,20 @@ export class MomentCoordinator {
       // A server that misses it gets the next one, or its pins expire.
       if (!isTooOld(peers, peer)) peers.call(peer, KEEP_MOMENT, part).catch(() => undefined);
     }
+  }
+
+  /**
+   * A store has a history, but a file does not. So followers must hear of the moment before writes go on, or the backup
+   * would depend on the leaders alone. One that does not answer in time is left out.
+   */
+  async #keepFiles(part: MomentPart, timeoutMs: number): Promise<void> {
+    const [{ node, groups }, peers] = [this.#context, this.#peers];
+    if (groups.calls?.keepFiles === undefined || !node.mayUse(FeatureLevel.databases)) return;
+    this.#participant.keepEarly(part);
+    const others = peers.connected().filter((peer) => peers.isAlive(peer));
+    await Promise.allSettled(
+      others.map((peer) => peers.call(peer, KEEP_FILES, part, { timeoutMs: Math.ceil(timeoutMs) })),
+    );
   }
 
   get #peers(): Peers {

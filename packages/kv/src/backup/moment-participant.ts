@@ -10,6 +10,7 @@ import {
   CONFIRM_MOMENT,
   PAUSE_WRITES,
   type PauseRequest,
+  KEEP_FILES,
   KEEP_MOMENT,
   type MomentPart,
   type RoutedGroup,
@@ -43,6 +44,7 @@ export class MomentParticipant {
     services.serveRequests(CHECK_GROUPS, (groups, _from, signal) => this.check(groups, signal));
     services.serveRequests(PAUSE_WRITES, (request, _from, signal) => this.pause(request, signal));
     services.serveRequests(CONFIRM_MOMENT, (part, _from, signal) => this.confirm(part, signal));
+    services.serveRequests(KEEP_FILES, async (part): Promise<undefined> => void this.keepEarly(part));
     services.serveRequests(KEEP_MOMENT, async (part): Promise<undefined> => {
       this.keep(part);
     });
@@ -85,11 +87,16 @@ export class MomentParticipant {
     try {
       await this.#catchUp(part.groups, signal);
       const isUnchanged = part.groups.every((group) => this.#stateOf(group).revision === group.revision);
-      if (isUnchanged) this.#pins.keep(part);
+      if (isUnchanged) this.#pins.add(part);
       return isUnchanged;
     } finally {
       this.#release(part.id);
     }
+  }
+
+  /** Pins the state during the pause. */
+  keepEarly(part: MomentPart): void {
+    this.#pins.keep(part);
   }
 
   /** See `MomentPins.keep`. It also ends the pause of an attempt that has failed. */

@@ -15,6 +15,8 @@ export interface PinnedGroup extends GroupAtMoment {
 }
 
 interface PinnedMoment {
+  /** Those that the backup has yet to copy. */
+  readonly wanted: readonly GroupAtMoment[];
   readonly groups: Map<number, PinnedGroup>;
   readonly expiry: Timer;
 }
@@ -42,11 +44,24 @@ export class MomentPins {
       before?.delete(wanted.group);
       if (pinned !== undefined) kept.set(wanted.group, pinned);
     }
-    this.#release(id);
-    if (kept.size === 0) return;
+    this.#unpin(id);
+    const { calls } = this.#groups;
+    calls?.keepFiles?.(id, groups);
+    // A replica that lags pins no store, but it keeps the files.
+    if (calls?.keepFiles === undefined ? kept.size === 0 : groups.length === 0) return;
     const [oldest] = this.#moments.keys();
     if (oldest !== undefined && this.#moments.size === MOMENTS_MAX) this.#release(oldest);
-    this.#moments.set(id, { groups: kept, expiry: this.#runtime.setTimer(MOMENT_KEPT_MS, () => this.#release(id)) });
+    this.#moments.set(id, {
+      wanted: groups,
+      groups: kept,
+      expiry: this.#runtime.setTimer(MOMENT_KEPT_MS, () => this.#release(id)),
+    });
+  }
+
+  /** Like `keep`, but the other groups of the moment stay. */
+  add({ id, groups }: MomentPart): void {
+    const others = this.#moments.get(id)?.wanted.filter(({ group }) => !groups.some((each) => each.group === group));
+    this.keep({ id, groups: [...(others ?? []), ...groups] });
   }
 
   /** The result is valid until the end of the turn. */
@@ -67,6 +82,11 @@ export class MomentPins {
   }
 
   #release(id: number): void {
+    this.#unpin(id);
+    this.#groups.calls?.keepFiles?.(id, []);
+  }
+
+  #unpin(id: number): void {
     const moment = this.#moments.get(id);
     if (moment === undefined) return;
     this.#moments.delete(id);

@@ -48,3 +48,11 @@ export const KEEP_MOMENT: RequestKind<MomentPart, undefined> = {
   question: MOMENT_PART,
   answer: nothing,
 };
+
+/** Unlike `KEEP_MOMENT`, it does not end the pause. It needs `FeatureLevel.databases`. */
+export const KEEP_FILES: RequestKind<MomentPart, undefined> = {
+  id: RequestId.BackupKeepFiles,
+  name: 'keep the files of a backup',
+  question: MOMENT_PART,
+  answer: nothing,
+};

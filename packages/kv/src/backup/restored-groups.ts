@@ -23,6 +23,7 @@ interface RestoredGroupsOptions {
 
 /** The cluster level that the restored keys need from the start. */
 export function restoredLevel({ head, expiringKeys, expiredKeys, needsLevel3 }: BackupContent): number {
+  if (head.hasDatabases === true) return FeatureLevel.databases;
   if (head.hasTenants === true) return FeatureLevel.tenants;
   if (expiringKeys > expiredKeys) return FeatureLevel.strictExpiry;
   return needsLevel3 ? FeatureLevel.namedKeyspaces : 1;

@@ -1,5 +1,4 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { CallHandler } from '../state-machine/call-handler.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
@@ -12,8 +11,6 @@ export interface EndpointContext {
   readonly adminOnly?: boolean;
   readonly node: FullNode;
   readonly groups: KvGroups;
-  /** Undefined on a server without a typed state machine. */
-  readonly calls: CallHandler | undefined;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
   readonly leaders: LeaderCache;

@@ -108,7 +108,7 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #erasure: Erasure;
   readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
-  readonly #stopCalls: (() => void) | undefined;
+  readonly #stopCalls: () => void;
   #gateway: GatewayParts = {};
   #stopped = false;
 
@@ -121,7 +121,6 @@ export class KvEndpoint implements AsyncDisposable {
       node,
       groups,
       adminOnly: options.adminOnly === true,
-      calls: groups.calls,
       runtime,
       limits: { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits },
       leaders: new LeaderCache(node),
@@ -185,7 +184,7 @@ export class KvEndpoint implements AsyncDisposable {
     };
     this.#unobserve = this.#observe();
     // Only Flotilla's own packages set a handler, and they pass a whole node.
-    this.#stopCalls = context.calls?.start(options.node as ClusterNode, runtime);
+    this.#stopCalls = groups.startCalls(options.node as ClusterNode, runtime);
     node.serveClients(
       (connection) => this.accept(connection),
       (remote, hello) => (mayReadMap(remote) && !this.#stopped ? greetingFor(hello, node, relay()) : undefined),
@@ -296,7 +295,7 @@ export class KvEndpoint implements AsyncDisposable {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#unobserve();
-    this.#stopCalls?.();
+    this.#stopCalls();
     this.#compactor.stop();
     this.#erasure.stop();
     this.#expiry.stop();

@@ -1,8 +1,7 @@
-import { ClusterNode, type ClusterNodeOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import { ClusterNode, type ClusterNodeOptions, SessionStateMachine } from '@flotilla/cluster';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { CallHandler } from '../state-machine/call-handler.js';
 import { KvGroups } from '../state-machine/kv-groups.js';
-import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { KvEndpoint, type KvEndpointOptions } from './kv-endpoint.js';
 
 /** Options for `startKvNode`: those of the node and those of its endpoint. */
@@ -38,14 +37,6 @@ export async function startKvNode(options: KvNodeOptions): Promise<KvNode> {
 /** Like `groupsWithSessions`, for a node that runs a typed state machine. */
 export function groupsWithCalls(handlerOf: (groups: KvGroups) => CallHandler): KvGroups {
   return new KvGroups((machine) => new SessionStateMachine(machine), handlerOf);
-}
-
-/** Stores that are each a part of another state machine, which `wrap` makes. */
-export function groupsAround(
-  wrap: (keys: KvStateMachine, group: number) => StateMachine,
-  handler?: CallHandler,
-): KvGroups {
-  return new KvGroups((keys, group) => wrap(keys as KvStateMachine, group), handler && (() => handler));
 }
 
 /** Stores whose writes are applied exactly once, also when a client sends one again. */

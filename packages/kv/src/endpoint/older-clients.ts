@@ -12,6 +12,7 @@ import {
 import type { RoutingTable } from '@flotilla/routing';
 import { decodeSessionEnvelope } from '@flotilla/wire';
 import { hasCapability } from '@flotilla/wire/internal';
+import type { KvGroups } from '../state-machine/kv-groups.js';
 
 export function isOlderClient(hello: Uint8Array): boolean {
   return !hasCapability(hello, 'followsKeyspaces');
@@ -41,8 +42,19 @@ export function movedAway(
 
 /** Such a client would write a backup without the keyspaces that have moved. @throws {FlotillaError} InvalidArgument */
 export function refuseIncompleteBackup({ keyspaces }: RoutingTable, request: LaneRequest): void {
-  const isOfBackup = request.kind === 'export' || (request.kind === 'admin' && request.request.op === 'backupBegin');
-  if (isOfBackup && keyspaces !== undefined) throw mustUpgrade('keyspaces of this cluster have moved to other groups');
+  if (isOfBackup(request) && keyspaces !== undefined)
+    throw mustUpgrade('keyspaces of this cluster have moved to other groups');
+}
+
+/** A client before release 0.9 would leave out the files of named databases. @throws {FlotillaError} InvalidArgument */
+export function refuseBackupWithoutDatabases({ calls }: KvGroups, hello: Uint8Array, request: LaneRequest): void {
+  if (!isOfBackup(request) || hasCapability(hello, 'backsUpDatabases') || calls?.needsNewerBackup?.() !== true) return;
+  const message = 'this cluster has databases that a program before release 0.9 cannot back up. Upgrade this program';
+  throw invalidArgument('client', 'too old to back up databases', { message });
+}
+
+function isOfBackup(request: LaneRequest): boolean {
+  return request.kind === 'export' || (request.kind === 'admin' && request.request.op === 'backupBegin');
 }
 
 function keyspaceOf(message: ProposeMessage | ReadMessage | WatchMessage): number {

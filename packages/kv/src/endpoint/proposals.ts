@@ -22,7 +22,7 @@ import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } fr
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
-import { type CallHandler, noMachine } from '../state-machine/call-handler.js';
+import { noMachine } from '../state-machine/call-handler.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
@@ -61,7 +61,6 @@ export class Proposals implements ProposalSink {
   readonly #leaders: LeaderCache;
   readonly #countRequest: EndpointContext['countRequest'];
   readonly #meter: RequestMeter;
-  readonly #calls: CallHandler | undefined;
   readonly #expiry: ExpiryKeeper;
   readonly #sessions: SessionTrimmer;
   readonly #leases: LeaseKeeper;
@@ -73,7 +72,7 @@ export class Proposals implements ProposalSink {
   #refusal: FlotillaError | undefined;
 
   constructor(
-    { node, groups, leaders, meter, calls, runtime, countRequest }: EndpointContext,
+    { node, groups, leaders, meter, runtime, countRequest }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
     leases: LeaseKeeper,
@@ -82,7 +81,6 @@ export class Proposals implements ProposalSink {
     this.#expiry = expiry;
     this.#groups = groups;
     this.#leaders = leaders;
-    this.#calls = calls;
     this.#node = node;
     this.#countRequest = countRequest;
     this.#meter = meter;
@@ -134,7 +132,7 @@ export class Proposals implements ProposalSink {
   /** Drops a proposal that still waits for room. The handler of a call may end it too. */
   cancel(requester: Requester, id: number): void {
     this.#admission.cancel(requester, id);
-    if (this.#calls === undefined) return;
+    if (this.#groups.calls === undefined) return;
     const ids = this.#cancelled.get(requester) ?? new BoundedCache(CANCELLED_MAX);
     this.#cancelled.set(requester, ids);
     ids.set(id, true);
@@ -166,11 +164,11 @@ export class Proposals implements ProposalSink {
     const entryOf = (logged: CallOperation): Uint8Array =>
       encodeSessionEnvelope({ ...envelope, command: encodeCommand({ keyspace, operation: logged }) });
     try {
-      if (this.#calls === undefined) throw noMachine();
+      if (this.#groups.calls === undefined) throw noMachine();
       if (keyspace !== SHARDED_KEYSPACE) throw invalidCommand('keyspace', 'instances are in keyspace 0');
       if (operation.effect !== undefined)
         throw invalidCommand('operation', 'only the leader writes the changes of a call');
-      this.#calls.call({
+      this.#groups.calls.call({
         group,
         operation,
         session: envelope.kind === 'command' ? envelope : undefined,
@@ -242,7 +240,7 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'range' && command.operation.listing !== undefined)
       throw invalidCommand('operation', 'a listing is read, not proposed');
     if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
-    this.#calls?.checkWrite?.(command);
+    this.#groups.calls?.checkWrite?.(command, group);
     // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
     const level = commandVersion(envelope.command) ?? 0;
     const isCheckedHere =
@@ -272,7 +270,7 @@ export class Proposals implements ProposalSink {
     if (node.mayUse(FeatureLevel.reservedKeys)) command = sparingReservedKeys(command) ?? command;
     if (node.mayUse(FeatureLevel.listings))
       command = keepingSearchesWhole(command, node.mayUse(FeatureLevel.importNotes)) ?? command;
-    else if (keepingSearchesWhole(command) !== undefined && this.#calls?.awaitsLevel?.() === true)
+    else if (keepingSearchesWhole(command) !== undefined && this.#groups.calls?.awaitsLevel?.() === true)
       throw notReady(`the cluster is about to reach level ${FeatureLevel.listings}`);
     if (node.mayUse(FeatureLevel.leaseDeadlines)) command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))

@@ -246,7 +246,8 @@ export class Reads implements ReadSink {
 
   #query(read: Read, operation: QueryOperation, revision: number): void {
     const { requester, id, group, command } = read;
-    const { calls, groups, node, meter } = this.#context;
+    const { groups, node, meter } = this.#context;
+    const { calls } = groups;
     if (calls === undefined) throw noMachine();
     // A local query asks no other replica, and this one may have stopped because its state differs.
     const { stopped } = node.groupStatus(group);

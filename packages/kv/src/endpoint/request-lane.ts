@@ -17,7 +17,7 @@ import { refuseLockOut } from './access-handlers.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
 import { mapFor } from './greeting.js';
 import type { GroupExports } from './group-exports.js';
-import { isOlderClient, refuseIncompleteBackup } from './older-clients.js';
+import { isOlderClient, refuseBackupWithoutDatabases, refuseIncompleteBackup } from './older-clients.js';
 import { noKeys } from './refusals.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { hasWorkingReplica, type Relay } from './relay.js';
@@ -55,12 +55,13 @@ export async function serveLane(
     const request = decodeLaneRequest(relayed ?? body);
     if (request.kind === 'token') return encodeJsonReply(await gate.present(request.token));
     if (request.kind === 'callOnce') {
-      const callOnce = services.calls && services.callOnce();
+      const callOnce = services.groups.calls && services.callOnce();
       if (callOnce === undefined) throw noMachine();
       return encodeReply(await gate.admitKeyedCall(request, (own) => callOnce(request, own)));
     }
     gate.checkLane(request);
     if (isOlderClient(hello)) refuseIncompleteBackup(services.node.routing(), request);
+    refuseBackupWithoutDatabases(services.groups, hello, request);
     switch (request.kind) {
       case 'map': {
         const map = mapFor(hello, services.node);

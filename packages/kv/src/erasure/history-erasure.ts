@@ -43,7 +43,8 @@ export class HistoryErasure {
   }
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
-    const { calls, runtime, limits } = this.#context;
+    const { runtime, limits } = this.#context;
+    const { calls } = this.#context.groups;
     // That also proves that this node leads, and has all earlier entries.
     await this.#log(group, ownRevisions(group));
     const sessions = this.#sessionsWithResults(group);
@@ -83,7 +84,8 @@ export class HistoryErasure {
   }
 
   async #dropOverwritten(group: number, signal: AbortSignal): Promise<string | undefined> {
-    const { calls, runtime } = this.#context;
+    const { runtime } = this.#context;
+    const { calls } = this.#context.groups;
     const compact = async (): Promise<void> => {
       await this.#log(group, ownRevisions(group));
       await this.#compact(group, this.#storeOf(group).revision);

@@ -94,8 +94,10 @@ export interface MachinesReport {
     readonly parked?: number;
     readonly reason: string;
   }[];
-  /** Only in a cluster with a database for each tenant. */
+  /** Only in a cluster with databases: the tenants of all of them. */
   readonly tenants?: TenantsReport;
+  /** The same for each database, by name. From release 0.9. */
+  readonly databases?: Readonly<Record<string, TenantsReport>>;
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {
     readonly machine: string;
@@ -124,6 +126,10 @@ export interface TenantsReport {
   readonly damaged: readonly { readonly key: string | null; readonly reason: string }[];
   /** How many damaged copies it has replaced since its start. */
   readonly mended: number;
+  /** From release 0.9: the groups that it leads whose tenants exceed the advised size. */
+  readonly largeGroups?: readonly { readonly group: number; readonly bytes: number }[];
+  /** From release 0.9: why the cluster cannot have its first tenant yet. */
+  readonly waitsFor?: string;
   /** Whether its disk has no room for tenants to grow. */
   readonly isDiskLow: boolean;
   /** The tenants whose SQL has been running for more than ten seconds. */
@@ -147,7 +153,11 @@ export interface CallHandler {
   /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
   closeFiles?(signal: AbortSignal): Promise<readonly MissedReplica[]>;
   /** Sees each write of a client. What it throws refuses the write. */
-  checkWrite?(command: Command): void;
+  checkWrite?(command: Command, group: number): void;
+  /** Whether a backup by a program before release 0.9 would be incomplete. */
+  needsNewerBackup?(): boolean;
+  /** Keeps the files of these groups as of their revisions for one backup, and frees those of its other groups. */
+  keepFiles?(moment: number, groups: readonly { readonly group: number; readonly revision: number }[]): void;
   /** Takes the call of a client. What it throws refuses the call. */
   call(request: CallRequest): void;
   /** Takes a query whose read index is applied. What it throws refuses the query. */

@@ -1,7 +1,8 @@
-import type { SessionStateMachine, StateMachine } from '@flotilla/cluster';
+import type { ClusterNode, SessionStateMachine, StateMachine } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { commandVersion, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { StorageQuota } from '../quota/storage-quota.js';
 import type { CallHandler, MachinesReport } from './call-handler.js';
 import { KvStateMachine, type StoreGuard } from './kv-state-machine.js';
@@ -19,10 +20,13 @@ export class KvGroups {
    */
   mayUseLeases: () => boolean = () => false;
   /** @internal Undefined on a server without a typed state machine. */
-  readonly calls: CallHandler | undefined;
+  calls: CallHandler | undefined;
   readonly #machines = new Map<number, KvStateMachine>();
   readonly #wrapped = new Map<number, StateMachine>();
-  readonly #wrap: (machine: StateMachine, group: number) => StateMachine;
+  #wrap: (machine: KvStateMachine, group: number) => StateMachine;
+  /** All handlers, in the order in which they start. `calls` is the last. */
+  readonly #handlers: CallHandler[];
+  #startHandler: ((handler: CallHandler) => void) | undefined;
   readonly #listeners = new Set<(group: number, machine: KvStateMachine) => void>();
 
   /** @param wrap Puts exactly-once sessions, or anything else, around each state machine; by default nothing. */
@@ -38,6 +42,30 @@ export class KvGroups {
   ) {
     this.#wrap = wrap;
     this.calls = callsOf?.(this);
+    this.#handlers = this.calls === undefined ? [] : [this.calls];
+  }
+
+  /** @internal Starts the handlers, also later ones. Returns a function that stops them. */
+  startCalls(node: ClusterNode, runtime: Runtime): () => void {
+    const stops: (() => void)[] = [];
+    this.#startHandler = (handler) => void stops.unshift(handler.start(node, runtime));
+    this.#handlers.forEach(this.#startHandler);
+    return () => {
+      this.#startHandler = undefined;
+      for (const stop of stops) stop();
+    };
+  }
+
+  /** @internal Makes it the handler that gets all calls. It passes on to the earlier one what is not its own. */
+  addHandler(handler: CallHandler): void {
+    this.calls = handler;
+    this.#handlers.push(handler);
+    this.#startHandler?.(handler);
+  }
+
+  /** @internal Replaces `wrap` for the groups that open from now on. */
+  wrapWith(wrap: (machine: KvStateMachine, group: number) => StateMachine): void {
+    this.#wrap = wrap;
   }
 
   /** The node's state machine factory: creates a fresh state machine for each group that is opened. */
@@ -122,6 +150,15 @@ export class KvGroups {
 /** Each group of a node with its state machine, in no order. */
 export function machinesOf(groups: KvGroups): (readonly [group: number, machine: KvStateMachine])[] {
   return groups.groups().map((group) => [group, groups.machine(group) as KvStateMachine]);
+}
+
+/** The members of `KvGroups` that only other packages of Flotilla use. Its published type leaves them out. */
+export function extensibleOf(groups: KvGroups): {
+  readonly calls: CallHandler | undefined;
+  addHandler(handler: CallHandler): void;
+  wrapWith(wrap: (machine: KvStateMachine, group: number) => StateMachine): void;
+} {
+  return groups;
 }
 
 /** What a node that runs typed machines adds to its status. */

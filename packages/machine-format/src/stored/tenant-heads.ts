@@ -1,4 +1,4 @@
-// In a cluster with a database for each tenant, clients call tenants as they would call the instances of a machine.
+// Clients call tenants as they would call the instances of a machine.
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 
@@ -9,9 +9,9 @@ export function noStateInTenants(): FlotillaError<'InvalidArgument'> {
   return invalidArgument('state', 'a tenant is a database, and has no state to show or follow. Call a query');
 }
 
-/** The refusal of any write that is not a call. */
-export function keysInTenants(): FlotillaError<'InvalidArgument'> {
-  return invalidArgument('tenants', 'this cluster has a database for each tenant, and no keys, leases or locks');
+/** The refusal of a write that is not a call. A client that meets it in a removal asks the leader instead. */
+export function keysInTenants(reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument('tenants', reason);
 }
 
 export function isRefusedForTenants(error: unknown): boolean {

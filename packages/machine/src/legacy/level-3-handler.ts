@@ -67,7 +67,7 @@ export class Level3Handler implements CallHandler {
   }
 
   isFollowed(): boolean {
-    return this.next?.followed.isInUse === true;
+    return this.next?.followed.polls.isInUse === true;
   }
 
   async dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
@@ -157,7 +157,7 @@ export class Level3Handler implements CallHandler {
   }
 
   apply(store: KvStore, { group, keyspace, call, index }: LoggedCall): Uint8Array {
-    this.next?.followed.changing(call.key);
+    this.next?.followed.polls.changing(call.key);
     if (call.effect !== undefined) return applyChange(store, call, this.next?.members);
     if (groupOfKeyspace(keyspace) !== undefined) {
       // Only a leader can log a call outside keyspace 0. It asks for a check of the state.

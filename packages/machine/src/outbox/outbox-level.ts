@@ -6,11 +6,12 @@ import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 
-type Level = typeof FeatureLevel.outboxes | typeof FeatureLevel.callsOfEffects;
+type Level = typeof FeatureLevel.outboxes | typeof FeatureLevel.callsOfEffects | typeof FeatureLevel.databases;
 
 const FEATURES: Readonly<Record<Level, string>> = {
   [FeatureLevel.outboxes]: 'effects and messages',
   [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
+  [FeatureLevel.databases]: 'named databases, and keys beside tenants,',
 };
 
 /** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */

@@ -84,6 +84,7 @@ export class MachineHandler {
   readonly timers: TimerKeeper;
   readonly followed: FollowedQueries;
   readonly outbox: Outbox;
+  readonly level: OutboxLevel;
   readonly #member: MemberNode;
   readonly #earlier: EarlierLevel;
   readonly #runsTimers: boolean;
@@ -115,7 +116,7 @@ export class MachineHandler {
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
       tracing: new Tracing(options.openTelemetry),
-      level: new OutboxLevel(node, peers),
+      level: (this.level = new OutboxLevel(node, peers)),
       appends: new TextAppends(node, runtime, options.appendsText ?? true),
       lists: new EntryLists(member),
       indexFailures: new IndexFailurePrinter(),
@@ -160,7 +161,7 @@ export class MachineHandler {
     for (const group of groups.groups()) this.#survey(group);
     this.machines.survey(groups);
     this.members.refresh();
-    this.followed.tick();
+    this.followed.polls.tick();
     this.#indexes.compare();
     if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) {
       this.timers.check();
@@ -176,7 +177,7 @@ export class MachineHandler {
 
   stop(): void {
     this.timers.stop();
-    this.followed.stop();
+    this.followed.polls.stop();
     this.outbox.keeper.stop();
     this.outbox.attempts.stop();
     this.outbox.printer?.stop();

@@ -1,6 +1,7 @@
 import { invalidArgument, invalidConfig, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import { isDatabase } from '../database.js';
 import { type InstanceAddress, STORED_PREFIX } from '../instance/instance-address.js';
 import { MachineCode } from '../instance/machine-code.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -14,6 +15,7 @@ const STORED_DEFAULT_PREFIX = `${STORED_PREFIX}{`;
 export class MachineTable {
   readonly names: readonly string[];
   readonly #codes: ReadonlyMap<string, MachineCode>;
+  readonly #databases: ReadonlySet<string>;
   readonly #members: MemberCode;
   readonly #leadership: Leadership;
   #hasStrandedInstances = false;
@@ -21,6 +23,7 @@ export class MachineTable {
   constructor(machines: MachinesByName, members: MemberCode, leadership: Leadership) {
     this.#codes = new Map([...machines].map(([name, machine]) => [name, new MachineCode(machine)]));
     this.names = [...machines.keys()];
+    this.#databases = new Set(this.names.filter((name) => isDatabase(machines.get(name))));
     this.#members = members;
     this.#leadership = leadership;
   }
@@ -56,6 +59,7 @@ export class MachineTable {
 
   /** @throws {FlotillaError} InvalidArgument if no member is known to take such a message */
   checkReceiver(machine: string, command: string): void {
+    if (this.#databases.has(machine)) throw takesNoMessages(machine);
     const code = this.#codes.get(machine);
     if (code === undefined && !this.#members.mayBeRun(machine)) throw this.#noMachine(machine);
     if (code?.hasInAnyVersion(command) !== false) return;
@@ -64,12 +68,13 @@ export class MachineTable {
 
   #noMachine(machine: string): Error {
     const known = [...this.#codes.keys()].join(', ');
-    return invalidArgument('machine', `the members run no machine ${shown(machine)}; they run ${known}`);
+    return invalidArgument('machine', `the members run no machine ${shown(machine)}; they run ${known || 'none'}`);
   }
 
   /** Like `find`. @throws {FlotillaError} NotReady if another member has the machine, and otherwise InvalidArgument */
   require(group: number, store: KvStore, address: InstanceAddress): MachineCode {
     const code = this.find(store, address);
+    if (this.#databases.has(address.machine)) throw takesNoMessages(address.machine);
     if (code !== undefined) return code;
     const runners = this.#members.runnersOf(address.machine);
     this.#leadership.handOverTo(group, runners);
@@ -77,4 +82,8 @@ export class MachineTable {
       throw notReady(`no live member of group ${group} runs the machine ${shown(address.machine)}`);
     throw this.#noMachine(address.machine);
   }
+}
+
+function takesNoMessages(machine: string): Error {
+  return invalidArgument('machine', `${shown(machine)} is a database, which takes no messages`);
 }

@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
-import { decodeHead, type Head, type Steps } from '@flotilla/machine-format/internal';
+import { decodeHead, type Head, type Steps, TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import { STORED_PREFIX } from '../instance/instance-address.js';
 
 const STEP_KEYS = 1_024;
@@ -37,7 +37,7 @@ export function isHeadKey(key: string): boolean {
 export function headsOnly(visit: (head: Head, key: string) => void): Visit {
   return (key, version) => {
     try {
-      if (isHeadKey(key)) visit(decodeHead(version.value, version.mod), key);
+      if (isHeadKey(key) && version.value[0] !== TENANT_HEAD_FORMAT) visit(decodeHead(version.value, version.mod), key);
     } catch (error) {
       // A client wrote this key. A call to it reports that.
       if (!isFlotillaError(error)) throw error;

@@ -45,6 +45,8 @@ const RULES: Rules = {
   rebalancerParts: FUNCTION,
   onEvent: FUNCTION,
 };
+/** The default. Such a cluster does not split its groups, and each further group costs processor time. */
+const GROUPS_WITH_DATABASES = 16;
 /** These are checked where they are read. */
 const OTHER_NAMES = ['listenPages', 'spiffeMembers', 'spiffeAdmins', 'spiffeClients', 'spiffeReaders'];
 
@@ -57,7 +59,9 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
   return await startInProgram(options, config, async (program) => {
     const start = (current: ServerConfig): Promise<StartedNode> => {
       const lifecycle = new ServerLifecycle(current, program);
-      return startNode(current, lifecycle, { ...partsOf(lifecycle), ...listenersOf(options, program) });
+      const parts = { ...partsOf(lifecycle), ...listenersOf(options, program) };
+      const defaults = parts.databases && { numGroups: GROUPS_WITH_DATABASES };
+      return startNode({ ...current, node: { ...defaults, ...current.node } }, lifecycle, parts);
     };
     let started = await start(config);
     if (config.rejoinAfterRemoval) {
@@ -69,7 +73,7 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
       }
     }
     void started.failed.then(program.failed);
-    started.open.tenants?.accepted.catch(
+    started.open.files.kept?.accepted.catch(
       (error: unknown) => isFlotillaError(error, 'InvalidConfig') && program.failed(error),
     );
     void started.open.outgrown.then((memory) => program.failed(heapTooSmall(memory)));
@@ -80,7 +84,8 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
 
 /** What a program may use of its server. */
 export function embeddedServerOf({ open, client, readiness, stop }: StartedNode): EmbeddedServer {
-  const { node, reloader, tenants } = open;
+  const { node, reloader, files } = open;
+  const tenants = files.kept;
   const ready = async (signal?: AbortSignal): Promise<void> => {
     await node.whenReady(signal);
     if (tenants === undefined) return;

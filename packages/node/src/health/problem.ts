@@ -45,6 +45,9 @@ export const SEVERITIES = {
   index_building: 'warning',
   index_stuck: 'warning',
   tenant_slow: 'warning',
+  // A rolling deploy waits for `healthy`, and is what ends it.
+  database_waiting: 'warning',
+  group_too_large: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;

@@ -1,7 +1,8 @@
 import type { NodeReport } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { type Problem, problem, timeText } from './problem.js';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import { groupList, type Problem, problem, timeText } from './problem.js';
 
 type Reported = TenantsReport & { readonly node: number };
 
@@ -15,11 +16,22 @@ export interface TenantTotals extends Pick<TenantsReport, 'count' | 'bytes' | 'u
   })[];
 }
 
-/** The sums over the leaders that answer. Undefined in a cluster without tenants. */
+/** The sums over the leaders that answer, and over all databases. Undefined in a cluster without any. */
 export function tenantTotals(reports: readonly NodeReport[]): TenantTotals | undefined {
   const all = reportedIn(reports);
+  return all.length === 0 ? undefined : totalsOf(all);
+}
+
+/** The same for each database, in the order of their names. */
+export function databaseTotals(reports: readonly NodeReport[]): Readonly<Record<string, TenantTotals>> {
+  const byName = [...Map.groupBy(databasesIn(reports), ({ database }) => database)];
+  return Object.fromEntries(
+    byName.toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([name, all]) => [name, totalsOf(all)]),
+  );
+}
+
+function totalsOf(all: readonly Reported[]): TenantTotals {
   const sum = (field: 'count' | 'bytes' | 'unmigrated'): number => all.reduce((total, each) => total + each[field], 0);
-  if (all.length === 0) return undefined;
   // Several members may have tried the same tenant, and each names only its first ones.
   const named = new Set(all.flatMap(({ failed }) => failed.map(({ key }) => key)));
   const unnamed = all.reduce((total, { failed, failedCount }) => total + failedCount - failed.length, 0);
@@ -42,22 +54,45 @@ export function tenantTotals(reports: readonly NodeReport[]): TenantTotals | und
  * slow calls.
  */
 export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): readonly Problem[] {
-  return reportedIn(reports).flatMap(
-    ({ node, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow, release }) => {
+  return [...ofWholeCluster(reportedIn(reports)), ...ofDatabases(reports, nameOf)];
+}
+
+function ofWholeCluster(all: readonly Reported[]): Problem[] {
+  const waiting = all.filter(({ waitsFor }) => waitsFor !== undefined);
+  const large = all.flatMap(({ largeGroups = [] }) => largeGroups).toSorted((one, other) => one.group - other.group);
+  const groups = large.map(({ group }) => group);
+  const gibibytes = Math.round(Math.max(...large.map(({ bytes }) => bytes)) / 2 ** 30);
+  const tooLarge =
+    `the tenants in ${groupList(groups)} take up to ${gibibytes} GiB, more than is advised for one group. Moves and repairs take long, ` +
+    'and a cluster with databases does not split its groups. Remove or vacuum tenants, or copy them to a cluster with more groups';
+  return [
+    ...waiting.slice(0, 1).map(({ waitsFor }) =>
+      problem('database_waiting', `the commands of databases wait: ${waitsFor}`, {
+        nodes: waiting.map(({ node }) => node),
+      }),
+    ),
+    ...(groups.length === 0 ? [] : [problem('group_too_large', tooLarge, { groups })]),
+  ];
+}
+
+function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => string): Problem[] {
+  return databasesIn(reports).flatMap(
+    ({ node, database, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow, release }) => {
       const [name, where] = [nameOf(node), { nodes: [node] }];
+      const of = database === DEFAULT_MACHINE ? '' : ` of ${shown(database)}`;
       return [
         ...(release?.reason === undefined
           ? []
-          : [problem('release_refused', `${name} is unready: ${release.reason}`, where)]),
+          : [problem('release_refused', `${name} is unready${of && `, because${of}`}: ${release.reason}`, where)]),
         ...(damaged === undefined
           ? []
-          : [problem('tenant_damaged', `${name} cannot mend ${tenants(damagedCount)}: ${damaged.reason}`, where)]),
+          : [problem('tenant_damaged', `${name} cannot mend ${tenants(damagedCount)}${of}: ${damaged.reason}`, where)]),
         ...(failed === undefined
           ? []
           : [
               problem(
                 'tenant_migration_failed',
-                `${name} cannot migrate ${tenants(failedCount)}: ${failed.reason}`,
+                `${name} cannot migrate ${tenants(failedCount)}${of}: ${failed.reason}`,
                 where,
               ),
             ]),
@@ -65,7 +100,7 @@ export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: nu
           const tenant = key === null ? 'without a key' : shown(key);
           return problem(
             'tenant_slow',
-            `${shown(call)} has been running for ${timeText(forMs)} on the tenant ${tenant}, on ${name}`,
+            `${shown(call)} has been running for ${timeText(forMs)} on the tenant ${tenant}${of}, on ${name}`,
             where,
           );
         }),
@@ -78,6 +113,15 @@ function reportedIn(reports: readonly NodeReport[]): Reported[] {
   return reports.flatMap((report) => {
     const { tenants: reported } = (report['machines'] as MachinesReport | undefined) ?? {};
     return reported === undefined ? [] : [{ ...reported, node: report.id }];
+  });
+}
+
+/** A member of release 0.8 has only `default`. */
+function databasesIn(reports: readonly NodeReport[]): (Reported & { readonly database: string })[] {
+  return reports.flatMap((report) => {
+    const machines = report['machines'] as MachinesReport | undefined;
+    const byName = machines?.databases ?? (machines?.tenants && { [DEFAULT_MACHINE]: machines.tenants }) ?? {};
+    return Object.entries(byName).map(([database, reported]) => ({ ...reported, database, node: report.id }));
   });
 }
 

@@ -16,7 +16,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Logger } from '../log/logger.js';
 import type { OpenNode } from '../server/open-node.js';
 import type { ServerConfig } from '../server/server-config.js';
-import { servedTenants } from '../tenants/served-tenants.js';
+import { servedDatabases } from '../tenants/served-tenants.js';
 import { ApiMetrics } from './api-metrics.js';
 import { HttpDrain } from './http-drain.js';
 import { NodeRequest } from './node-request.js';
@@ -98,7 +98,7 @@ export class ApiListener {
     const client = await open.gateway.client();
     return (this.#api ??= new Api(client, {
       access: internalsOf(open.endpoint).access,
-      tenants: open.tenants && servedTenants(client, open.tenants, this.#logger),
+      databases: open.files.databases.size === 0 ? undefined : servedDatabases(client, open.files, this.#logger),
       allowedOrigins: this.#config.allowedOrigins,
       answered: (route, status, ms) => this.#metrics.answered(route, status, ms),
       failed: (failure) => this.#logger.error('http.failed', failure),

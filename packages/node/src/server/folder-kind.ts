@@ -1,32 +1,48 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
 
-/** What the groups of a data folder are. One kind of state machine would misread the log of another. */
-export type FolderKind = 'stores' | 'bytes' | 'tenants';
+/**
+ * What the groups of a data folder are. One kind of state machine would misread the log of another.
+ *
+ * - `databases`: stores with files beside them. Any program with stores can open it, and keeps the files.
+ * - `tenants`: the same as release 0.8 makes it. It needs the database `default`, until it becomes one of `databases`.
+ */
+export type FolderKind = 'stores' | 'bytes' | 'tenants' | 'databases';
 
-/** Values of the catalog, without bytes. Release 0.7 knows only the first, so a folder of tenants has both. */
-const MARKS = { bytes: ['machine-over-bytes'], tenants: ['machine-over-bytes', 'tenants'] } as const;
+/** Values of the catalog, without bytes. Older releases refuse a folder for the first, which is all that they know. */
+const MARKS = {
+  databases: ['machine-over-bytes', 'databases'],
+  tenants: ['machine-over-bytes', 'tenants'],
+  bytes: ['machine-over-bytes'],
+} as const;
 
 const OWNERS: Readonly<Record<FolderKind, string>> = {
   stores: 'a server, a typed machine, a single SQLite database or a list of members; use an empty one',
   bytes: 'a state machine over bytes, which only its own program can read',
-  tenants: 'a member with tenants, which only replicateSqlite with numGroups can read',
+  tenants:
+    'a member with tenants. Start it with replicateSqlite and numGroups, or with its database in the option machine',
+  databases: 'a member of a cluster with databases',
 };
 
 /** Undefined for a new folder. */
 export async function kindOfFolder(catalog: Catalog): Promise<FolderKind | undefined> {
   const values = await catalog.load();
-  const has = (kind: keyof typeof MARKS): boolean => MARKS[kind].every((mark) => values.has(mark));
-  return values.size === 0 ? undefined : has('tenants') ? 'tenants' : has('bytes') ? 'bytes' : 'stores';
+  if (values.size === 0) return undefined;
+  const kinds = Object.keys(MARKS) as (keyof typeof MARKS)[];
+  return kinds.find((kind) => MARKS[kind].every((mark) => values.has(mark))) ?? 'stores';
 }
 
 /** Marks a new folder as one of that kind. @throws {FlotillaError} InvalidConfig for a folder of another kind */
 export async function claimFolder(catalog: Catalog, kind: FolderKind): Promise<void> {
   const found = await kindOfFolder(catalog);
   if (found === undefined && kind !== 'stores') await markFolder(catalog, kind);
-  else if (found !== undefined && found !== kind) throw invalidConfig('folder', `it belongs to ${OWNERS[found]}`);
+  else if (found !== undefined && found !== kind) throw foreignFolder(found);
 }
 
-function markFolder(catalog: Catalog, kind: keyof typeof MARKS): Promise<void> {
+export function foreignFolder(found: FolderKind): Error {
+  return invalidConfig('folder', `it belongs to ${OWNERS[found]}`);
+}
+
+export function markFolder(catalog: Catalog, kind: keyof typeof MARKS): Promise<void> {
   return catalog.save(new Map(MARKS[kind].map((mark) => [mark, new Uint8Array(0)])));
 }

@@ -1,16 +1,9 @@
 import type { OpenTelemetry } from '@flotilla/client';
-import type {
-  ClusterEvent,
-  ClusterNode,
-  GroupObserver,
-  ReplaceRebalancerParts,
-  StateMachine,
-  ReadinessCheck,
-} from '@flotilla/cluster';
+import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
-import { DEFAULT_HISTORY_POLICY, groupsWithSessions } from '@flotilla/kv/internal/endpoint';
+import { DEFAULT_HISTORY_POLICY } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
@@ -22,6 +15,8 @@ import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { EventLog } from '../log/event-log.js';
 import { processName } from '../process-name.js';
 import { withKnownSizes } from '../tenants/known-sizes.js';
+import type { MemberDatabases } from '../tenants/member-databases.js';
+import type { MemberFiles } from '../tenants/member-files.js';
 import { VERSION } from '../version.js';
 import {
   givenMemory,
@@ -65,20 +60,7 @@ export interface ProgramParts {
   readonly groups?: KvGroups;
   /** Makes a state machine over bytes for each group, in the place of a store. */
   readonly stateMachine?: () => StateMachine;
-  /** Set if `groups` has a file for each tenant beside each store. */
-  readonly tenants?: {
-    /** Called once the folder is locked. Its result is disposed of after the node has stopped. */
-    open(): Promise<Disposable>;
-    /** Gets the server's own client, once its node listens. */
-    readonly opened: (gateway: Pick<Gateway, 'client'>) => void;
-    /** Resolves once the member's release has passed its check. Rejects with InvalidConfig, or with Shutdown. */
-    readonly accepted: Promise<void>;
-    readonly readiness: () => ReadinessCheck;
-    readonly diskBytesOf: (group: number) => number | undefined;
-    /** A folder for files on their way. Each start empties it. */
-    readonly scratch: string;
-    readonly tenantBytesMax: number;
-  };
+  readonly databases?: MemberDatabases | undefined;
   readonly observers?: readonly GroupObserver[];
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
   readonly onEvent?: ((event: ClusterEvent) => void) | undefined;
@@ -92,6 +74,8 @@ export interface ProgramParts {
 
 /** The process around a node. */
 export interface HostProcess extends ProgramParts {
+  readonly groups: KvGroups;
+  readonly files: MemberFiles;
   readonly lifecycle: ServerLifecycle;
   /** By `systemRuntime.now()`. */
   readonly startedAt: number;
@@ -102,7 +86,7 @@ export interface HostProcess extends ProgramParts {
 
 /** A listening node, with its key-value endpoint and the watchers of its certificates and folder. */
 export interface OpenNode extends AsyncDisposable {
-  readonly tenants: ProgramParts['tenants'];
+  readonly files: MemberFiles;
   readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly reloader: CertificateReloader | undefined;
@@ -127,7 +111,7 @@ export interface OpenNode extends AsyncDisposable {
  * IncompatibleVersion
  */
 export async function openNode(config: ServerConfig, around: HostProcess): Promise<OpenNode> {
-  const { lifecycle, startedAt, http, groups = groupsWithSessions(), stateMachine, tenants, observers = [] } = around;
+  const { lifecycle, startedAt, http, groups, stateMachine, files, observers = [] } = around;
   const { logger, runtime } = lifecycle;
   for (const address of builtInAddresses(config, config.node.listen)) {
     const { host, port = 0 } = parseAddress(address);
@@ -136,11 +120,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   await using stack = new CleanupStack();
   const resources = stack.use(await openResources(config, lifecycle, around.pageHttp));
   const { identity, transports, storage, folder } = resources;
-  await claimFolder(
-    storage.catalog,
-    tenants === undefined ? (stateMachine === undefined ? 'stores' : 'bytes') : 'tenants',
-  );
-  if (tenants !== undefined) stack.use(await tenants.open());
+  if (stateMachine === undefined) stack.use(await files.open(storage.catalog));
+  else await claimFolder(storage.catalog, 'bytes');
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   if (quotaBytes !== 0 && stateMachine === undefined) stack.use(watchProcessMemory(groups));
@@ -163,7 +144,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       config: withCertifiedId(config.node, identity),
       transports,
       ...pinOption(config, identity),
-      storage: tenants === undefined ? storage : withKnownSizes(storage, tenants.diskBytesOf),
+      storage: withKnownSizes(storage, files),
+      ...{ needsFiles: files.need },
       runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
@@ -201,11 +183,11 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   if (reloader !== undefined) stack.use(reloader);
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
-  tenants?.opened(gateway);
+  files.opened(gateway);
   const kept = stack.move();
   const { snapshots } = storage;
   return {
-    tenants,
+    files,
     node,
     reloader,
     groups,

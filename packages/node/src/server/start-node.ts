@@ -3,11 +3,12 @@ import { type LentClient, lendClient } from '@flotilla/client/internal';
 import type { ClusterNode, MetricFamily, Readiness } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { internalsOf } from '@flotilla/kv/internal/endpoint';
+import { groupsWithSessions, internalsOf } from '@flotilla/kv/internal/endpoint';
 import { CleanupStack } from '../cleanup-stack.js';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
 import { PublicHttp } from '../http/public-http.js';
 import type { ServerLifecycle, StopSteps } from '../lifecycle/server-lifecycle.js';
+import { MemberFiles } from '../tenants/member-files.js';
 import { VERSION } from '../version.js';
 import { openNode, type OpenNode, type ProgramParts } from './open-node.js';
 import { readinessChecks, servingChecks } from './readiness.js';
@@ -45,7 +46,7 @@ export async function startNode(
   lifecycle: ServerLifecycle,
   options: StartOptions,
 ): Promise<StartedNode> {
-  const { metrics, ...parts } = options;
+  const { metrics, groups = groupsWithSessions(), ...parts } = options;
   const { logger, calls } = lifecycle;
   const startedAt = lifecycle.runtime.now();
   if (config.http !== '') parseHttpAddress(config.http);
@@ -73,8 +74,9 @@ export async function startNode(
     stack.defer(() => endpoint.close());
     http = endpoint.address;
   }
+  const files = new MemberFiles(config.dataFolder, groups, parts.databases);
   const open = stack.use(
-    await lifecycle.retry(() => openNode(config, { ...parts, lifecycle, startedAt, http, pageHttp })),
+    await lifecycle.retry(() => openNode(config, { ...parts, groups, files, lifecycle, startedAt, http, pageHttp })),
   );
   progress.open = open;
   opened.resolve(open);

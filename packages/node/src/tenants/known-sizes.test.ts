@@ -8,5 +8,7 @@ test.each([
   [5, 0],
 ])('of %i free bytes, moves may use the %i beyond the reserve of tenants', async (freeBytes, usable) => {
   const storage = { machineFolders: { usage: async () => ({ freeBytes }) } } as NodeStorage;
-  expect(await withKnownSizes(storage, () => 0).machineFolders?.usage?.()).toEqual({ freeBytes: usable });
+  expect(await withKnownSizes(storage, { kept: { diskBytesOf: () => 0 } as never }).machineFolders?.usage?.()).toEqual({
+    freeBytes: usable,
+  });
 });

@@ -6,7 +6,7 @@ import { backupStream } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, overloaded } from '@flotilla/errors/internal';
-import type { EventStream, ServedTenants } from '@flotilla/http/internal';
+import type { EventStream, ServedDatabases, ServedTenants } from '@flotilla/http/internal';
 import { storageError } from '@flotilla/storage-node/internal';
 import {
   checkTenantKey,
@@ -18,17 +18,18 @@ import {
 } from '@flotilla/tenants/internal';
 import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
+import type { MemberFiles } from './member-files.js';
 import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 
 /** Each takes its size on the member's disk. */
 const FILES_MAX = 4;
 
 /** The tenants for the HTTP API. A copy changes while it is read, so it passes through a file in `scratch`. */
-export function servedTenants(
+export function servedDatabases(
   client: FlotillaClient,
-  { scratch, tenantBytesMax }: { readonly scratch: string; readonly tenantBytesMax: number },
+  { scratch, databases }: MemberFiles,
   logger: Logger,
-): ServedTenants {
+): ServedDatabases {
   const parts = callerPartsOf(client);
   const paths = new Set<string>();
   let count = 0;
@@ -41,16 +42,16 @@ export function servedTenants(
   // If that fails, the next start removes it.
   const free = (path: string): void =>
     void Promise.allSettled([rm(path, { force: true })]).then(() => paths.delete(path));
-  return {
-    fileBytesMax: UPLOAD_BYTES_PER_LIMIT * tenantBytesMax,
-    page: (options) => tenantPage(client, options),
-    remove: (key) => client.machine().remove(key),
+  const tenantsOf = (name: string): ServedTenants => ({
+    fileBytesMax: UPLOAD_BYTES_PER_LIMIT * (databases.get(name)?.tenantBytesMax ?? 0),
+    page: (options) => tenantPage(client, name, options),
+    remove: (key) => client.machine(name).remove(key),
     async rows(given, question, signal) {
-      const key = checkTenantKey(given);
+      const key = checkTenantKey(given, name);
       return (await factsOfTenant(client, key)) && (await rowsOfTenant(parts, key, question, { signal }));
     },
     async copyOut(given, signal) {
-      const key = checkTenantKey(given);
+      const key = checkTenantKey(given, name);
       if ((await factsOfTenant(client, key)) === undefined) return undefined;
       const path = newPath();
       try {
@@ -63,12 +64,12 @@ export function servedTenants(
       }
     },
     async replace(given, file, baseline) {
-      const [key, path] = [checkTenantKey(given), newPath()];
+      const [key, path] = [checkTenantKey(given, name), newPath()];
       try {
         await writeFile(path, file, { mode: 0o600 }).catch((error: unknown) => {
           throw error instanceof Error && 'syscall' in error ? storageError('write', path, error) : error;
         });
-        await copyFileToTenant(parts, key, { path, baseline }, {});
+        await copyFileToTenant(parts, key, { path, baseline, scratch }, {});
       } catch (error) {
         if (!isFlotillaError(error, 'InvalidArgument')) throw error;
         throw invalidArgument('body', error.details.reason.replaceAll(path, 'the file'));
@@ -76,25 +77,27 @@ export function servedTenants(
         free(path);
       }
     },
-    backup() {
-      const ended = new AbortController();
-      const stream = backupStream(
-        async () => client,
-        { software: VERSION, tenantsOf: writeTenants },
-        { signal: ended.signal },
-      );
-      // The status is long sent by then, and cutting the file off would cost all other tenants their backup.
-      stream.summary.then(
-        ({ tenants }) => {
-          const count = tenants?.damaged.length ?? 0;
-          if (count > 0) logger.warn('storage.backup_incomplete', { count });
-        },
-        // The reader of the stream gets the same error.
-        () => undefined,
-      );
-      return bodyOf(stream, () => ended.abort());
+  });
+  return { names: [...databases.keys()], tenantsOf, backup: () => backupBy(client, logger) };
+}
+
+function backupBy(client: FlotillaClient, logger: Logger): Promise<EventStream> {
+  const ended = new AbortController();
+  const stream = backupStream(
+    async () => client,
+    { software: VERSION, tenantsOf: writeTenants },
+    { signal: ended.signal },
+  );
+  // The status is long sent by then, and cutting the file off would cost all other tenants their backup.
+  stream.summary.then(
+    ({ tenants }) => {
+      const count = tenants?.damaged.length ?? 0;
+      if (count > 0) logger.warn('storage.backup_incomplete', { count });
     },
-  };
+    // The reader of the stream gets the same error.
+    () => undefined,
+  );
+  return bodyOf(stream, () => ended.abort());
 }
 
 /**

@@ -1,13 +1,25 @@
 // Copies tenants to and from ordinary SQLite files, for a member and for the command.
-import { type FileHandle, link, lstat, open, realpath, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { createReadStream } from 'node:fs';
+import { type FileHandle, link, lstat, open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { toHex } from '@flotilla/bytes';
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { aborted, invalidArgument } from '@flotilla/errors/internal';
+import { backupParts } from '@flotilla/kv/internal/backup';
+import { BACKUP_MAGIC } from '@flotilla/protocol/internal';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';
-import { copyOfTenant, PAGE_BYTES, replaceTenant, tenantName } from '@flotilla/tenants/internal';
+import {
+  checkTenantKey,
+  copyOfTenant,
+  databaseOf,
+  extractTenant,
+  PAGE_BYTES,
+  replaceTenant,
+  tenantName,
+} from '@flotilla/tenants/internal';
+import { gunzipped } from '../files/gunzipped.js';
 
 /**
  * How a database begins, and the two bytes that are 1 if it needs no WAL (sqlite.org/fileformat2.html, section 1.3).
@@ -15,6 +27,7 @@ import { copyOfTenant, PAGE_BYTES, replaceTenant, tenantName } from '@flotilla/t
 const MAGIC = 'SQLite format 3\0';
 const NO_WAL = { position: 18, bytes: Uint8Array.of(1, 1) };
 const JOURNAL_HEADER_BYTES = 28;
+const CHUNK_BYTES = 262_144;
 
 /**
  * Resolves to the size. The file gets its name only when it is whole. Rejects with InvalidArgument if that is taken.
@@ -59,11 +72,78 @@ async function receive(parts: CallerParts, key: string, file: FileHandle, option
   throw invalidArgument('key', `${tenantName(key)} does not exist`);
 }
 
-/** Resolves to the size of the file. Rejects with InvalidArgument if it is no database, or is in use. */
+/** A SQLite file, or a backup. */
+export interface TenantSource {
+  readonly path: string;
+  readonly baseline: number;
+  /** For a backup: the key of the tenant in it, if that is another one. */
+  readonly sourceKey?: string | undefined;
+  /** For a backup: a folder with space for the tenant. */
+  readonly scratch: string;
+}
+
+/** Resolves to the size of the tenant's file. Rejects with InvalidArgument if the source is unusable, or is in use. */
 export async function copyFileToTenant(
   parts: CallerParts,
   key: string,
-  { path, baseline }: { readonly path: string; readonly baseline: number },
+  source: TenantSource,
+  options: InstanceOptions,
+): Promise<number> {
+  const { path, sourceKey, scratch } = source;
+  if (!(await onFile('read', path, () => isBackup(path)))) {
+    if (sourceKey !== undefined)
+      throw invalidArgument('sourceKey', `it names a tenant in a backup, and ${path} is none`);
+    return await sendDatabase(parts, key, source, options);
+  }
+  const wanted = sourceKey === undefined ? key : checkTenantKey(sourceKey, databaseOf(key));
+  const extracted = join(scratch, `flotilla-tenant-${toHex(parts.runtime.randomBytes(8))}`);
+  try {
+    await onFile('write', extracted, () =>
+      withFile(extracted, 'wx', async (file) => {
+        await extractTenant(backupParts(gunzipped(chunksOf(path, options.signal), path), path), path, wanted, {
+          write: (position, bytes) => writeAll(file, position, bytes),
+          resize: (size) => file.truncate(size),
+        });
+        await writeAll(file, NO_WAL.position, NO_WAL.bytes);
+      }),
+    );
+    return await sendDatabase(parts, key, { path: extracted, baseline: 0 }, options);
+  } catch (error) {
+    if (!isFlotillaError(error, 'InvalidArgument') || !error.message.includes(extracted)) throw error;
+    throw invalidArgument('path', error.details.reason.replaceAll(extracted, `the tenant in ${path}`));
+  } finally {
+    await rm(extracted, { force: true });
+  }
+}
+
+/** With or without gzip. */
+async function isBackup(path: string): Promise<boolean> {
+  if (!(await stat(path)).isFile()) return false;
+  let start = '';
+  try {
+    for await (const chunk of gunzipped(chunksOf(path), path)) {
+      start += String.fromCharCode(...chunk.subarray(0, BACKUP_MAGIC.length));
+      if (start.length >= BACKUP_MAGIC.length) break;
+    }
+  } catch (error) {
+    if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
+  }
+  return start.startsWith(BACKUP_MAGIC);
+}
+
+async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    yield* createReadStream(path, { highWaterMark: CHUNK_BYTES, signal });
+  } catch (error) {
+    if (signal?.aborted === true) throw aborted('the copy was aborted; nothing was changed', { outcome: 'definite' });
+    throw storageError('read', path, error);
+  }
+}
+
+async function sendDatabase(
+  parts: CallerParts,
+  key: string,
+  { path, baseline }: Pick<TenantSource, 'path' | 'baseline'>,
   options: InstanceOptions,
 ): Promise<number> {
   return await onFile('read', path, () =>
@@ -78,7 +158,7 @@ export async function copyFileToTenant(
       if (!first.isFile() || String.fromCharCode(...(await read(0, MAGIC.length))) !== MAGIC)
         throw invalidArgument(
           'path',
-          `${path} is not a SQLite database. Unpack it if it is compressed, or load a dump with sqlite3`,
+          `${path} is neither a SQLite database nor a backup. Unpack it if it is compressed, or load a dump with sqlite3`,
         );
       // SQLite would fill a short last page with zeros. The size of a page is at byte 16, where 1 stands for 65,536.
       const [high = 0, low = 0] = await read(MAGIC.length, 2);

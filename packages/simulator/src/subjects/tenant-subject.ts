@@ -1,3 +1,4 @@
+import { databaseMachine, machinesByName } from '@flotilla/machine/internal';
 import { type DatabaseCode, loadEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { JOURNAL } from '../tenants/journal-database.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
@@ -25,8 +26,8 @@ export async function tenantSubject({ releaseFor, workload }: TenantSubjectOptio
     application: {
       isOnDisk: true,
       open(life) {
-        const code = releaseFor?.(life) ?? JOURNAL;
-        const process = new TenantProcess(life, engine, { code, isChecked: releaseFor !== undefined });
+        const machines = machinesByName({ machine: databaseMachine(releaseFor?.(life) ?? JOURNAL, {}) });
+        const process = new TenantProcess(life, engine, { machines, isChecked: releaseFor !== undefined });
         processes.set(life.node, process);
         return process;
       },

@@ -1,7 +1,9 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { type KvNode, startKvNode } from '@flotilla/kv/endpoint';
+import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { Prng, VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
-import { TENANT_HISTORY, type TenantGroups, tenantGroups } from '@flotilla/tenants/internal';
+import { type KeptTenants, keepTenants, TENANT_HISTORY } from '@flotilla/tenants/internal';
 import { addressOf } from '@flotilla/testing/internal';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
 import { SimulatedDisk } from '../world/simulated-disk.js';
@@ -24,7 +26,7 @@ export interface TenantWorld {
 interface Process {
   readonly runtime: VirtualRuntime;
   readonly disk: SimulatedTenantDisk;
-  readonly tenants: TenantGroups;
+  readonly tenants: KeptTenants;
   server: KvNode | undefined;
 }
 
@@ -56,7 +58,13 @@ export class TenantComputer {
     const runner = new ModelRunner(disk, runtime, (key) =>
       report(`a call on ${key} has read a file that is not exact`),
     );
-    const tenants = tenantGroups({ disk, runner, scratch: 'scratch', tenantBytesMax: 2 ** 30 });
+    const groups = groupsWithSessions();
+    const tenants = keepTenants(groups, runtime, {
+      disk,
+      databases: new Map([[DEFAULT_MACHINE, { runner, scratch: 'scratch', tenantBytesMax: 2 ** 30 }]]),
+      isOfTenantsAlone: true,
+      markFolder: () => Promise.resolve(),
+    });
     const process: Process = (this.process = { runtime, disk, tenants, server: undefined });
     const storage = await this.#storage.open(runtime);
     process.server = await startKvNode({
@@ -64,7 +72,7 @@ export class TenantComputer {
       transports: [network.transport(name, { runtime })],
       storage: { ...storage, machineFolders: disk.machineFolders },
       runtime,
-      groups: tenants.groups,
+      groups,
       history: TENANT_HISTORY,
       observers: [{ groupStopped: (group, error) => report(`group ${group} has stopped: ${error.message}`) }],
       onEvent: (event) =>

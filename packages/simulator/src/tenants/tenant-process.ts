@@ -1,18 +1,20 @@
 import type { Tenants, TenantTypes } from '@flotilla/client';
-import { ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import type { Gateway } from '@flotilla/gateway';
+import type { KvGroups } from '@flotilla/kv';
+import { isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import type {
-  DatabaseCode,
-  LoadedDatabase,
-  TemporaryEngine,
-  TemporaryFolder,
-} from '@flotilla/sqlite-engine/internal/temporary';
+import type { DatabaseCode, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
 import { readOrZeros } from '@flotilla/storage/internal';
-import { TENANT_HISTORY, type TenantGroups, tenantGroups } from '@flotilla/tenants/internal';
+import {
+  type DatabaseOptions,
+  type KeptTenants,
+  keepTenants,
+  ownTenants,
+  TENANT_HISTORY,
+} from '@flotilla/tenants/internal';
 import { type ApplicationInstance, type ApplicationLife, kvApplicationWith } from '../world/application.js';
 import { DelayedRunner } from './delayed-runner.js';
 import { FaultyTenantDisk } from './faulty-tenant-disk.js';
@@ -23,34 +25,32 @@ const SCRATCH = 'scratch';
 
 /** The release of a process. */
 interface ProcessRelease {
-  readonly code: DatabaseCode;
-  /** Whether the member compares it with the releases of the others. */
+  readonly machines: MachinesByName;
+  /** Whether the member compares its databases with those of the others. */
   readonly isChecked: boolean;
 }
 
 /** One process of a member with tenants, with the real engine. */
 export class TenantProcess implements ApplicationInstance {
-  readonly code: DatabaseCode;
   /** The result of the check of its release, once there is one. */
   verdict: 'accepted' | Error | undefined;
-  readonly #isChecked: boolean;
   readonly #life: ApplicationLife;
-  readonly #release: Promise<LoadedDatabase>;
+  readonly #engine: TemporaryEngine;
+  readonly #release: ProcessRelease;
   readonly #folder: TemporaryFolder;
   readonly #files: MirroredTenantDisk;
   readonly #disk: FaultyTenantDisk;
-  #runner: DelayedRunner | undefined;
-  #started: { readonly tenants: TenantGroups; readonly server: ApplicationInstance } | undefined;
+  readonly #databases = new Map<string, DatabaseOptions & { readonly runner: DelayedRunner }>();
+  #started: { readonly tenants: KeptTenants; readonly server: ApplicationInstance } | undefined;
   #caller: object | undefined;
   #hasEnded = false;
 
-  constructor(life: ApplicationLife, engine: TemporaryEngine, { code, isChecked }: ProcessRelease) {
+  constructor(life: ApplicationLife, engine: TemporaryEngine, release: ProcessRelease) {
     const { disk, runtime } = life;
     invariant(disk !== undefined, 'tenants get the disk of their computer');
     this.#life = life;
-    this.code = code;
-    this.#isChecked = isChecked;
-    this.#release = engine.loadDatabase(code);
+    this.#engine = engine;
+    this.#release = release;
     this.#folder = engine.createFolder();
     const simulated = new SimulatedTenantDisk(disk.tenantFiles, runtime, () => undefined);
     simulated.remove(SCRATCH);
@@ -58,50 +58,57 @@ export class TenantProcess implements ApplicationInstance {
     this.#disk = new FaultyTenantDisk(this.#files, disk);
   }
 
+  /** That of the database `default`. */
+  get code(): DatabaseCode {
+    return this.#release.machines.get(DEFAULT_MACHINE) as object as DatabaseCode;
+  }
+
   async startNode(options: ClusterNodeOptions): Promise<ClusterNode> {
-    const [files, { runtime }, release] = [this.#files, this.#life, await this.#release];
-    const runner = new DelayedRunner(
-      await release.startRunner(files.realPathOf(SCRATCH), runtime),
-      runtime,
-      files.realPathOf(''),
-    );
-    this.#runner = runner;
+    const [{ machines, isChecked }, databases] = [this.#release, this.#databases];
+    await this.#startRunners();
     if (this.#hasEnded) this.end();
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
-    const tenants = tenantGroups({
+    const { groups } = storesOfMachines(machines, { client, printsFailures: false });
+    const tenants = keepTenants(groups, this.#life.runtime, {
       disk: this.#disk,
-      runner,
-      scratch: SCRATCH,
-      tenantBytesMax: release.tenantBytesMax,
-      client: this.#isChecked ? client : undefined,
+      databases,
+      isOfTenantsAlone: machines.size === 1 && databases.has(DEFAULT_MACHINE),
+      markFolder: () => Promise.resolve(),
+      client: isChecked ? client : undefined,
     });
     tenants.accepted.then(
       () => (this.verdict = 'accepted'),
       (error: unknown) => void (isFlotillaError(error, 'InvalidConfig') && (this.verdict = error)),
     );
     let ofGateway = client;
-    const groupsWith = (given: Gateway['client']): TenantGroups['groups'] => {
+    const groupsWith = (given: Gateway['client']): KvGroups => {
       ofGateway = given;
-      return tenants.groups;
+      return groups;
     };
     // The gateway also applies idempotency keys.
-    const server = kvApplicationWith(groupsWith, { history: TENANT_HISTORY }).open({
-      ...this.#life,
-      relays: true,
-    });
+    const server = kvApplicationWith(groupsWith, { history: TENANT_HISTORY }).open({ ...this.#life, relays: true });
     this.#started = { tenants, server };
-    const storage = { ...(options.storage as NodeStorage), machineFolders: files.machineFolders };
+    const storage = { ...(options.storage as NodeStorage), machineFolders: this.#files.machineFolders };
     const node = await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
     opened.resolve(ofGateway);
-    const { commands, queries } = runner.code;
-    const own = { commands, queries, release: runner.code.release.id, node: () => node.nodeId };
-    this.#caller = instancesFrom({
-      machine: DEFAULT_MACHINE,
-      client,
-      callerOf: (parts) => new ClientCaller(parts, own),
-    });
+    const code = databases.get(DEFAULT_MACHINE)?.runner.code;
+    this.#caller = code && ownTenants({ name: DEFAULT_MACHINE, code, client, node: () => node.nodeId });
     return node;
+  }
+
+  async #startRunners(): Promise<void> {
+    const [files, { runtime }] = [this.#files, this.#life];
+    for (const [name, machine] of this.#release.machines) {
+      if (!isDatabase(machine)) continue;
+      const [loaded, scratch] = [
+        await this.#engine.loadDatabase(machine as object as DatabaseCode),
+        `${SCRATCH}/${name}`,
+      ];
+      const started = await loaded.startRunner(files.realPathOf(scratch), runtime);
+      const runner = new DelayedRunner(started, runtime, files.realPathOf(''));
+      this.#databases.set(name, { runner, scratch, tenantBytesMax: loaded.tenantBytesMax });
+    }
   }
 
   /** The tenants as the program of this member calls them: each call carries the id of its release. */
@@ -121,7 +128,7 @@ export class TenantProcess implements ApplicationInstance {
 
   end(): void {
     this.#hasEnded = true;
-    this.#runner?.stop();
+    for (const { runner } of this.#databases.values()) runner.stop();
     this.#files.end();
     this.#folder[Symbol.dispose]();
   }

@@ -17,11 +17,13 @@ export interface Batch {
   readonly callsMax: number;
   /** Hears the index of each call that begins. The result tells whether that call must stop. */
   readonly begin: (index: number) => () => boolean;
+  /** Gets the index of each query that reads `db.caller`. Undefined if nobody asks. */
+  readonly callerReaders: Set<number> | undefined;
 }
 
 /** Returns the outcomes of the first calls, by request. @throws the failure of the connection */
 export function runBatch(connection: PlainConnection, batch: Batch): Uint8Array[][] {
-  const { order, functions, runtime } = batch;
+  const { order, functions, runtime, callerReaders } = batch;
   const { kind, key, requests, limit, recursionMs } = order;
   using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (order.record?.pages ?? 0)) : undefined;
   const all = requests
@@ -33,6 +35,7 @@ export function runBatch(connection: PlainConnection, batch: Batch): Uint8Array[
       call,
       recursionMs,
       begin: () => batch.begin(index),
+      readsCaller: callerReaders && (() => void callerReaders.add(index)),
     }));
   const runEach = (isLast = endOfBatch(runtime)): Uint8Array[] => {
     const each = [];

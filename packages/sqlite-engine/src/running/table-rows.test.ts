@@ -1,9 +1,10 @@
-import { DatabaseSync } from 'node:sqlite';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { IN_MEMORY, openNative } from '../connection/node-sqlite.js';
 import { readRows } from './table-rows.js';
 
 function pageOf(sql: string, question: object = {}) {
-  using native = new DatabaseSync(':memory:');
+  const native = openNative(IN_MEMORY);
+  onTestFinished(() => native.close());
   native.exec(sql);
   const prepare = (text: string, options?: { returnArrays?: boolean }) => {
     const statement = native.prepare(text);

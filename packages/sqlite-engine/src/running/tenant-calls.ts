@@ -7,8 +7,8 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import {
   endedCall,
   HAS_FULL_TEXT,
-  NO_KEY,
   PAGE_BYTES,
+  publicKeyOf,
   PURGE_FULL_TEXT,
   READ_ROWS,
   type RunOrder,
@@ -48,6 +48,8 @@ export interface TenantCall {
   readonly recursionMs: number;
   /** Called when it begins to run. The result tells whether it must stop. */
   readonly begin?: () => () => boolean;
+  /** Called whenever the function reads `db.caller`. */
+  readonly readsCaller?: (() => void) | undefined;
 }
 
 /** Returns the outcome. A command is a transaction of its own. @throws the failure of the connection */
@@ -90,12 +92,11 @@ export function runQuery(connection: PlainConnection, queries: SqlFunctions, giv
 export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
-  { key, caller, call, recursionMs, begin }: TenantCall,
+  { key, caller, call, recursionMs, begin, readsCaller }: TenantCall,
   writes: CommandWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
   if (!Array.isArray(args)) throw invalidArgument('args', 'the arguments of a call must be a list');
-  const about = { key: key === NO_KEY ? undefined : key, caller };
   const run = [functions, OWN_FUNCTIONS].find((each) => Object.hasOwn(each, call.name))?.[call.name];
   if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
   const isInterrupted = begin?.();
@@ -110,7 +111,11 @@ export function runFunctionOf(
     if (isInterrupted?.() === true) stop ??= endedCall(call.name);
     if (stop !== undefined) throw stop;
   };
-  const work = (db: Database): unknown => run.call(functions, Object.assign(db, about), ...(args as never[]));
+  const work = (db: Database): unknown => {
+    Object.assign(db, { key: publicKeyOf(key) ?? undefined, caller });
+    if (readsCaller !== undefined) Object.defineProperty(db, 'caller', { get: () => (readsCaller(), caller) });
+    return run.call(functions, db, ...(args as never[]));
+  };
   try {
     const result = whileChecking(check, () => runFunction(targetOf(connection), work, writes));
     if (stop === undefined) return result;

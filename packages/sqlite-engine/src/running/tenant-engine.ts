@@ -41,8 +41,10 @@ export class TenantEngine {
   readonly migrations: TenantMigrations;
   /** How many tenants it keeps open. */
   openMax: number = 1;
-  /** Its part of the member's memory and disk for those. It is below 1 in a thread. */
+  /** Its part of the member's memory and disk for those. It is below 1 in a thread, and beside other databases. */
   share: number = 1;
+  /** Whether other threads may want its tenants. */
+  isInThread = false;
   readonly #settings: EngineSettings;
   readonly #functions: TenantFunctions;
   readonly #runtime: Runtime;
@@ -79,10 +81,12 @@ export class TenantEngine {
     this.#closeLargeBefore(connectionNameOf(order));
     for (let callsMax = Infinity; ;) {
       let present = -1;
-      const batch = { order, callsMax, functions: this.#functions, runtime: this.#runtime };
+      const callerReaders = order.notesCallerReaders === true ? new Set<number>() : undefined;
+      const batch = { order, callsMax, callerReaders, functions: this.#functions, runtime: this.#runtime };
       try {
         const run = order.kind === 'queries' && order.record === undefined ? this.#runOnEmpty : this.#runOnFile;
-        return run.call(this, { ...batch, begin: (index) => begin((present = index)) });
+        const ran = run.call(this, { ...batch, begin: (index) => begin((present = index)) });
+        return callerReaders === undefined ? ran : { ...ran, callerReaders: [...callerReaders] };
       } catch (error) {
         if (present < 0 || !isFlotillaError(error) || !isFull(error)) throw error;
         if (present === 0)
@@ -197,7 +201,7 @@ export class TenantEngine {
 
   #keep(name: string, tenant: OpenTenant): void {
     this.#open.add(name, tenant, this.#runtime.now());
-    if (this.share < 1 && !tenant.mayBeCopied) this.#largeName = name;
+    if (this.isInThread && !tenant.mayBeCopied) this.#largeName = name;
     this.#shrinkTo(this.openMax);
   }
 

@@ -2,26 +2,25 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineFolders } from '@flotilla/storage';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import type { TenantGroups, tenantGroups, TenantRunner } from '@flotilla/tenants/internal';
+import type { KeptTenants, keepTenants, TenantRunner } from '@flotilla/tenants/internal';
 import type { DatabaseCode } from '../database-api.js';
 
 export type { Database, DatabaseCode } from '../database-api.js';
 
-/** Resolves to the client of a member's own gateway, through which the member checks its release. */
-export type OwnClient = NonNullable<Parameters<typeof tenantGroups>[0]['client']>;
+/** What a member with temporary files is made of. */
+export interface TemporaryParts extends Omit<Parameters<typeof keepTenants>[2], 'disk' | 'databases'> {
+  readonly groups: Parameters<typeof keepTenants>[0];
+  readonly runtime: Runtime;
+  readonly databases: ReadonlyMap<string, LoadedDatabase>;
+}
 
 /** Runs tenants in temporary folders. */
 export interface TemporaryEngine {
   /** Rejects with InvalidArgument or InvalidConfig. It waits for I/O only if the migrations are in a folder. */
-  readonly loadDatabase: (code: DatabaseCode) => Promise<LoadedDatabase>;
+  readonly loadDatabase: (code: DatabaseCode, tenantBytesMax?: number) => Promise<LoadedDatabase>;
   readonly createFolder: () => TemporaryFolder;
   /** Puts together what one process of a member needs, on the files that the last one has left in the folder. */
-  readonly startMember: (
-    database: LoadedDatabase,
-    folder: TemporaryFolder,
-    runtime: Runtime,
-    client: OwnClient,
-  ) => Promise<TemporaryMember>;
+  readonly startMember: (folder: TemporaryFolder, parts: TemporaryParts) => Promise<TemporaryMember>;
   /** Runs a query on a database with these bytes. */
   readonly rowsOf: <Row>(bytes: Uint8Array, sql: string) => Row[];
 }
@@ -34,9 +33,7 @@ export interface LoadedDatabase {
 }
 
 export interface TemporaryMember {
-  readonly groups: TenantGroups['groups'];
-  readonly accepted: TenantGroups['accepted'];
-  readonly history: { readonly versions: number; readonly bytes: number };
+  readonly accepted: KeptTenants['accepted'];
   /** From now on, it changes no tenant's file. */
   crash(): void;
   /** Closes its tenants. Call it once its node has stopped, also after a crash. */

@@ -1,18 +1,18 @@
 import { mkdirSync, rmSync } from 'node:fs';
-import { PAGE_BYTES } from '@flotilla/tenants/internal';
+import { PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { DatabaseCode } from '../database-api.js';
 import { SqliteRunner } from '../sqlite-runner.js';
 import { tenantDefinitionOf } from '../tenant-definition.js';
 import type { LoadedDatabase } from './engine-api.js';
 
-/** As on a member that is given no limit. */
-const TENANT_BYTES_MAX = 4 * 2 ** 30;
-
 /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
-export async function loadDatabase(code: DatabaseCode): Promise<LoadedDatabase> {
+export async function loadDatabase(
+  code: DatabaseCode,
+  tenantBytesMax: number = TENANT_BYTES_DEFAULT,
+): Promise<LoadedDatabase> {
   const definition = await tenantDefinitionOf(code);
   return {
-    tenantBytesMax: TENANT_BYTES_MAX,
+    tenantBytesMax,
     async startRunner(scratch, runtime) {
       rmSync(scratch, { recursive: true, force: true });
       mkdirSync(scratch, { recursive: true });
@@ -22,7 +22,8 @@ export async function loadDatabase(code: DatabaseCode): Promise<LoadedDatabase> 
         module: undefined,
         threadSource: undefined,
         scratch: `${scratch}/`,
-        pagesMax: TENANT_BYTES_MAX / PAGE_BYTES,
+        pagesMax: Math.floor(tenantBytesMax / PAGE_BYTES),
+        share: 1,
       });
       await runner.start();
       return runner;

@@ -1,28 +1,24 @@
-import type { Runtime } from '@flotilla/runtime';
 import { type DiskFile, failed, type TenantDisk } from '@flotilla/storage/internal';
-import { TENANT_HISTORY, tenantGroups } from '@flotilla/tenants/internal';
-import type { LoadedDatabase, OwnClient, TemporaryFolder, TemporaryMember } from './engine-api.js';
+import { type DatabaseOptions, keepTenants } from '@flotilla/tenants/internal';
+import type { StartedRunner, TemporaryFolder, TemporaryMember, TemporaryParts } from './engine-api.js';
 
-export async function startMember(
-  database: LoadedDatabase,
-  folder: TemporaryFolder,
-  runtime: Runtime,
-  client: OwnClient,
-): Promise<TemporaryMember> {
-  const scratch = `${folder.path}/scratch`;
-  const runner = await database.startRunner(scratch, runtime);
+export async function startMember(folder: TemporaryFolder, parts: TemporaryParts): Promise<TemporaryMember> {
+  const databases = new Map<string, DatabaseOptions & { readonly runner: StartedRunner }>();
+  for (const [name, database] of parts.databases) {
+    const scratch = `${folder.path}/scratch-${databases.size}`;
+    const runner = await database.startRunner(scratch, parts.runtime);
+    databases.set(name, { runner, scratch, tenantBytesMax: database.tenantBytesMax });
+  }
   let hasCrashed = false;
   const checkAlive = (): void => {
     if (hasCrashed) throw failed('write', folder.path, 'the process has crashed');
   };
   const disk = checkedDisk(folder.disk, checkAlive);
-  const { groups, accepted } = tenantGroups({ disk, runner, scratch, tenantBytesMax: database.tenantBytesMax, client });
+  const { accepted } = keepTenants(parts.groups, parts.runtime, { ...parts, disk, databases });
   return {
-    groups,
     accepted,
-    history: TENANT_HISTORY,
     crash: () => void (hasCrashed = true),
-    stop: () => runner.stop(),
+    stop: () => databases.forEach(({ runner }) => runner.stop()),
   };
 }
 

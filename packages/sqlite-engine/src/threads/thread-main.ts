@@ -20,7 +20,7 @@ async function serve(settings: ThreadSettings): Promise<void> {
   const { functions, digest } = await importModule(settings.module, settings.startedAtMs);
   const engine = new TenantEngine(settings, functions, systemRuntime);
   const { shared, openMax, share } = settings;
-  Object.assign(engine, { openMax, share });
+  Object.assign(engine, { openMax, share, isInThread: true });
   const beginCall = (index: number): (() => boolean) => {
     Atomics.store(shared, SHARED.running, index + 1);
     return () => Atomics.load(shared, SHARED.interrupted) === index + 1;
@@ -34,11 +34,11 @@ async function serve(settings: ThreadSettings): Promise<void> {
   };
   let open: EngineRun | undefined;
   const begin = (run: EngineRun, order?: RunOrder): void => {
-    const { outcomes, first, writtenPages, runMs } = run;
+    const { outcomes, first, writtenPages, runMs, callerReaders } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
     const isKept = order !== undefined && (open === run || engine.isOpen(order));
-    answer({ value: { outcomes, first, writtenPages, runMs, isKept } }, first);
+    answer({ value: { outcomes, first, writtenPages, runMs, callerReaders, isKept } }, first);
   };
   port.on('message', (message: Question | Notice) => {
     if (message.kind === 'release') {

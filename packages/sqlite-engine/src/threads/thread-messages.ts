@@ -45,7 +45,7 @@ export interface Names {
   readonly digest: string | undefined;
 }
 
-export interface RunAnswer extends Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs'> {
+export interface RunAnswer extends Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs' | 'callerReaders'> {
   /** Whether the thread may keep the tenant open. */
   readonly isKept: boolean;
 }

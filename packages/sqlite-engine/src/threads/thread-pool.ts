@@ -21,7 +21,7 @@ const RETRY_MS = 10_000;
 /** So many tenants are known by the thread that has them open. That thread must close one that is forgotten. */
 const HOMES_MAX = 1_024;
 
-type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs' | 'openMax' | 'share'>;
+type PoolSettings = Omit<ThreadSettings, 'shared' | 'startedAtMs' | 'openMax'>;
 
 /** A run for the pool. */
 export interface PoolJob {
@@ -181,7 +181,7 @@ export class ThreadPool {
     const { usual } = this.#counts;
     // A thread beyond the usual ones is there for slow calls.
     const openMax = this.#slots.size < usual ? Math.max(1, Math.floor(this.#openMax / usual)) : 1;
-    const own = { scratch, startedAtMs: this.#startedAtMs, openMax, share: 1 / usual };
+    const own = { scratch, startedAtMs: this.#startedAtMs, openMax, share: this.#settings.share / usual };
     const thread = new TenantThread(this.#source, { ...this.#settings, ...own });
     const slot: Slot = {
       thread,

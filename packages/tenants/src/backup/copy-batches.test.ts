@@ -8,5 +8,5 @@ test.each([
   { keys: 'abcdefghI', batches: ['abcdefgh', 'I'] },
 ])('small tenants are copied eight at a time, and large ones (capitals) alone: $keys', ({ keys, batches }) => {
   const tenants = keys.split('').map((key) => ({ key, pages: key === key.toUpperCase() ? 129 : 128 }));
-  expect([...batchesOfCopies(tenants)].map((batch) => batch.join(''))).toEqual(batches);
+  expect([...batchesOfCopies(tenants)].map((batch) => batch.map(({ key }) => key).join(''))).toEqual(batches);
 });

@@ -7,18 +7,18 @@ const BATCH_MAX = 8;
  * Groups the tenants that a backup copies together, in their order. A member serves 64 copies at once. A tenant above
  * 512 KiB occupies one slot until it is copied, so a backup takes those one at a time.
  */
-export function* batchesOfCopies(
-  tenants: readonly { readonly key: string; readonly pages: number }[],
-): Generator<string[], void, undefined> {
-  let small: string[] = [];
-  for (const { key, pages } of tenants) {
-    const isLarge = pages > STEP_PAGES;
+export function* batchesOfCopies<Tenant extends { readonly pages: number }>(
+  tenants: readonly Tenant[],
+): Generator<Tenant[], void, undefined> {
+  let small: Tenant[] = [];
+  for (const tenant of tenants) {
+    const isLarge = tenant.pages > STEP_PAGES;
     if (small.length === BATCH_MAX || (isLarge && small.length > 0)) {
       yield small;
       small = [];
     }
-    if (isLarge) yield [key];
-    else small.push(key);
+    if (isLarge) yield [tenant];
+    else small.push(tenant);
   }
   if (small.length > 0) yield small;
 }

@@ -2,9 +2,16 @@ import { compare } from '@flotilla/bytes';
 import type { StateMachine } from '@flotilla/cluster';
 import { internalError } from '@flotilla/errors/internal';
 import type { GroupParts } from '@flotilla/kv/internal/backup';
-import { type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
-import { encodeFrames, type SnapshotFrame } from '../format/snapshot-frames.js';
-import { checkTenantKey, decodeRecord, RECORDS_PREFIX, storedKeyOfTenant } from '../format/tenant-record.js';
+import { partsOfQualifiedKey, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
+import { encodeFrames, framesOfDatabases, type SnapshotFrame } from '../format/snapshot-frames.js';
+import {
+  checkTenantKey,
+  databaseOf,
+  decodeRecord,
+  recordIn,
+  storedKeyOfTenant,
+  tenantOfStoredKey,
+} from '../format/tenant-record.js';
 
 const FIRST_VERSION = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
 
@@ -19,6 +26,7 @@ export function restoredTenants(
   const pairs: StoredPair[] = [];
   /** Those of the copies, by their stored keys. */
   const records = new Map<string, Uint8Array>();
+  const databases = new Set<string>();
   async function* frames(): AsyncGenerator<SnapshotFrame, void, undefined> {
     let begun: string | undefined;
     for await (const part of parts) {
@@ -39,19 +47,23 @@ export function restoredTenants(
       }
       if (begun !== undefined)
         yield { kind: 'tenantEnd', pages: block.kind === 'end' ? decodeRecord(block.record).pages : 0 };
-      if (begun !== undefined && block.kind === 'end')
+      if (begun !== undefined && block.kind === 'end') {
         records.set(storedKeyOfTenant(begun), new Uint8Array(block.record));
-      begun = block.kind === 'begin' ? checkTenantKey(block.key || undefined) : undefined;
+        databases.add(databaseOf(begun));
+      }
+      begun = block.kind === 'begin' ? checked(block.key) : undefined;
       if (begun !== undefined) yield { kind: 'tenant', key: begun };
     }
     if (begun !== undefined) yield { kind: 'tenantEnd', pages: 0 };
+    yield* framesOfDatabases([...databases]);
     yield { kind: 'end', largeChanges: [] };
   }
   async function* keptPairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
     pairs.sort((one, other) => compare(one.key, other.key));
     yield pairs.flatMap((pair) => {
       const key = toOneByteString(pair.key);
-      const value = key.startsWith(RECORDS_PREFIX) ? records.get(key) : pair.value;
+      const isRecord = recordIn(pair.value) !== undefined && tenantOfStoredKey(key) !== undefined;
+      const value = isRecord ? records.get(key) : pair.value;
       return value === undefined ? [] : [{ ...pair, value }];
     });
   }
@@ -60,6 +72,11 @@ export function restoredTenants(
     yield* storeOf(keptPairs()).snapshot().read();
   }
   return { snapshot: () => ({ read, release: () => undefined }), apply: readOnly, restore: readOnly };
+}
+
+function checked(qualified: string): string {
+  const { database, key } = partsOfQualifiedKey(qualified);
+  return checkTenantKey(key || undefined, database);
 }
 
 function readOnly(): never {

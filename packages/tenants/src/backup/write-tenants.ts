@@ -1,48 +1,47 @@
-import type { GroupWithTenants } from '@flotilla/client/internal/backup';
+import { type GroupWithTenants, isUpkeepKey } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { invariant, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
 import type { CopyStep } from '../format/file-pieces.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { decodeRecord, encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
+import { encodeRecord, recordIn, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
+import { copyAtMoment } from './copy-at-moment.js';
 import { batchesOfCopies } from './copy-batches.js';
 import { listedCopy } from './listed-copy.js';
 
-/** Copies the tenants that a group had when its records were read, each as of a moment of its own. */
+/** Copies the tenants that a group had when its records were read. Without a moment, each is as of one of its own. */
 export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
-  const written = new Set(group.keys.map((key) => toOneByteString(key)));
-  const tenants = group.keys.flatMap((stored, at) => {
-    const [key, value] = [toOneByteString(stored), group.values[at]];
-    if (!key.startsWith(RECORDS_PREFIX)) return [];
-    invariant(value !== undefined, 'the record of a tenant does not expire');
-    return [{ key: tenantOfStoredKey(key), pages: decodeRecord(value).pages }];
+  const hasMoment = group.renewMoment !== undefined;
+  const tenants = group.records.flatMap((pair) => {
+    const [key, record] = [tenantOfStoredKey(toOneByteString(pair.key)), recordIn(pair.value)];
+    return key === undefined || record === undefined ? [] : [{ key, record, pages: record.pages }];
   });
   for (const batch of batchesOfCopies(tenants)) {
-    const copies = batch.map((key) => blocksOf(group, key));
+    const copies = batch.map(({ key, record }) =>
+      hasMoment ? copyAtMoment(group, key, record) : blocksOf(group, key),
+    );
     try {
       const firsts = await Promise.all(copies.map((copy) => copy.next()));
-      for (const [address, first] of firsts.entries()) {
+      for (const [at, first] of firsts.entries()) {
         if (first.done === true) continue;
         yield first.value;
-        yield* copies[address] ?? [];
+        yield* copies[at] ?? [];
       }
     } finally {
       // A tenant may have grown, and its copy then occupies a slot while it waits for its turn.
       await Promise.all(copies.map((copy) => copy.return()));
     }
   }
-  if (tenants.length > 0) yield* laterPairs(group, written);
+  if (tenants.length > 0 && !hasMoment) yield* laterPairs(group);
 }
 
 /** Without the record of its idempotency key, a command that a file has would run again after a restore. */
-async function* laterPairs(
-  group: GroupWithTenants,
-  written: Set<string>,
-): AsyncGenerator<TenantBlock, void, undefined> {
+async function* laterPairs(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
+  const written = new Set(group.upkeepKeys.map((key) => toOneByteString(key)));
   for await (const { pairs } of group.pages()) {
     for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
-      if (expiresAt === undefined || written.has(toOneByteString(key))) continue;
+      if (expiresAt === undefined || !isUpkeepKey(key) || written.has(toOneByteString(key))) continue;
       written.add(toOneByteString(key));
       yield { kind: 'laterPair', key, value, expiresAt };
     }

@@ -8,7 +8,7 @@ import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { MemberCode } from '../leader/member-code.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import { firstDeployOf } from './deploy-record.js';
 import { MemberReleases } from './member-releases.js';
 import { includesAll } from './migration-identity.js';
@@ -39,7 +39,7 @@ interface View {
 export class Deploys {
   readonly own: Release;
   readonly seenArguments: SeenArguments;
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #code: MemberCode;
   readonly #check: ReleaseCheck;
   readonly #others: MemberReleases;
@@ -48,7 +48,7 @@ export class Deploys {
   readonly #inclusions = new Map<string, boolean>();
   #view: View | undefined;
 
-  constructor(member: TenantMember, code: MemberCode, scratch: string) {
+  constructor(member: DatabaseMember, code: MemberCode, scratch: string) {
     const own = (this.own = member.runner.code.release);
     this.seenArguments = new SeenArguments(own);
     this.#member = member;

@@ -1,9 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import type { Deploys } from './deploys.js';
-import { readFailures, type SavedFailure, writeFailures } from './failure-file.js';
+import { failuresPathOf, readFailures, type SavedFailure, writeFailures } from './failure-file.js';
 
 /** Beyond this many tenants, the oldest failures are forgotten. */
 const FAILURES_MAX = 10_000;
@@ -25,13 +25,13 @@ interface Failure extends SavedFailure {
 
 /** The tenants for which a migration has failed on this member. Their calls do not all run it again. */
 export class FailedMigrations {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #deploys: Deploys;
   readonly #failures = new Map<string, Failure>();
   readonly #loaded = new WeakSet<TenantReplica>();
   readonly #unsavedGroups = new Set<number>();
 
-  constructor(member: TenantMember, deploys: Deploys) {
+  constructor(member: DatabaseMember, deploys: Deploys) {
     this.#member = member;
     this.#deploys = deploys;
   }
@@ -74,7 +74,8 @@ export class FailedMigrations {
     const byGroup = Map.groupBy(this.#failures.values(), ({ group }) => group);
     for (const group of this.#unsavedGroups) {
       const replica = replicas.find(group);
-      if (replica !== undefined) writeFailures(disk, replica.folder, byGroup.get(group) ?? []);
+      if (replica !== undefined)
+        writeFailures(disk, failuresPathOf(replica.folder, this.#member.database), byGroup.get(group) ?? []);
       this.#unsavedGroups.delete(group);
     }
   }
@@ -96,7 +97,7 @@ export class FailedMigrations {
     for (const replica of replicas.all()) {
       if (this.#loaded.has(replica)) continue;
       this.#loaded.add(replica);
-      for (const saved of readFailures(disk, replica.folder))
+      for (const saved of readFailures(disk, failuresPathOf(replica.folder, this.#member.database)))
         if (!this.#failures.has(saved.key))
           this.#failures.set(saved.key, { ...saved, group: replica.group, recent: undefined, seenAt: runtime.now() });
     }

@@ -1,6 +1,6 @@
 import { list, nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
-import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
-import type { TenantMember } from '../tenant-member.js';
+import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import type { DatabaseMember } from '../tenant-member.js';
 import { DEPLOYED_RELEASE, type DeployedRelease, type Release } from './release.js';
 
 /** The question has the ids of the migrations that the asker has. Their text is left out of the answer. */
@@ -29,24 +29,24 @@ interface Known {
 
 /** Knows the accepted releases of the other members. It asks each one once after its start. */
 export class MemberReleases {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #own: Release;
   readonly #known = new Map<number, Known>();
   readonly #asking = new Set<number>();
   readonly #changed: () => void;
 
   /** @param accepted This member's release, once it has passed its check */
-  constructor(member: TenantMember, own: Release, accepted: () => DeployedRelease | undefined, changed: () => void) {
+  constructor(member: DatabaseMember, own: Release, accepted: () => DeployedRelease | undefined, changed: () => void) {
     this.#member = member;
     this.#own = own;
     this.#changed = changed;
-    const services = servicesOf(member.node) as MemberServices;
-    services.serveRequests(ASK_RELEASE, async (ids) => {
+    const { database, requests } = member;
+    requests.serve(database, ASK_RELEASE, async (ids) => {
       const [release, known] = [accepted(), new Set(ids)];
       const migrations = release?.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each)) ?? [];
       return release && { ...release, migrations };
     });
-    services.serveRequests(ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
+    requests.serve(database, ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
   }
 
   /** By member. */
@@ -72,24 +72,25 @@ export class MemberReleases {
 
   /** Resolves once the others that answer know this member's release. Never rejects. */
   async announce(): Promise<void> {
-    const { node } = this.#member;
+    const { node, database, requests } = this.#member;
     const peers = peersOf(node);
     if (peers === undefined) return;
     const question = { member: node.nodeId };
     await Promise.allSettled(
-      peers.connected().map((other) => peers.call(other, ANNOUNCE_RELEASE, question, { timeoutMs: ASK_AGAIN_MS })),
+      peers
+        .connected()
+        .map((member) => requests.call({ member, database, timeoutMs: ASK_AGAIN_MS }, ANNOUNCE_RELEASE, question)),
     );
   }
 
   /** Never rejects. */
   async #ask(member: number): Promise<void> {
-    const { node, runtime } = this.#member;
-    const peers = peersOf(node);
-    const hostEpoch = peers?.hostEpochOf(member);
+    const { node, runtime, database, requests } = this.#member;
+    const hostEpoch = peersOf(node)?.hostEpochOf(member);
     const texts = new Map(this.#own.migrations.map(({ id, text }) => [id, text]));
     this.#asking.add(member);
     // A member that does not answer counts as one without a release, and is asked again.
-    const answer = await peers?.call(member, ASK_RELEASE, [...texts.keys()]).catch(() => undefined);
+    const answer = await requests.call({ member, database }, ASK_RELEASE, [...texts.keys()]).catch(() => undefined);
     this.#asking.delete(member);
     const known = this.#known.get(member);
     // A slower question may have reached it before its check had ended.

@@ -4,13 +4,13 @@ import type { FlotillaClient } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, instancesPrefix } from '@flotilla/protocol/internal';
+import { instancesPrefix, keyspacePrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { ReceivedFile } from '../files/received-file.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { decodeRecord, tenantOfHead } from '../format/tenant-record.js';
+import { recordIn, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 
 /** So many tenants are tried, chosen among so many. */
 const SAMPLE = { size: 5, among: 10_000 };
@@ -34,11 +34,16 @@ export interface ListedTenant {
   readonly pages: number;
 }
 
-/** The first tenants of the cluster. */
-export async function someTenants(client: FlotillaClient, signal: AbortSignal): Promise<ListedTenant[]> {
+/** The first tenants of a database. */
+export async function someTenants(
+  client: FlotillaClient,
+  { database, signal }: DatabaseMember,
+): Promise<ListedTenant[]> {
   const tenants: ListedTenant[] = [];
-  for await (const { key, value } of client.scan({ prefix: instancesPrefix(DEFAULT_MACHINE) }, { signal }))
-    if (tenants.push({ key: tenantOfHead(key), pages: decodeRecord(value).pages }) === SAMPLE.among) break;
+  for await (const pair of client.scan({ prefix: instancesPrefix(database) }, { signal })) {
+    const [key, record] = [tenantOfStoredKey(keyspacePrefix(0) + toOneByteString(pair.key)), recordIn(pair.value)];
+    if (key !== undefined && record !== undefined && tenants.push({ key, pages: record.pages }) === SAMPLE.among) break;
+  }
   return tenants;
 }
 
@@ -56,7 +61,7 @@ export function sampleOf(tenants: readonly ListedTenant[]): ListedTenant[] {
 
 /** What a trial needs. */
 export interface Trial {
-  readonly member: TenantMember;
+  readonly member: DatabaseMember;
   readonly client: FlotillaClient;
   /** It is emptied at each start. */
   readonly scratch: string;

@@ -5,14 +5,14 @@ import { invalidConfig, shutdown, toFlotillaError } from '@flotilla/errors/inter
 import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import { type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
 import { checkAgainst } from './deploy-rules.js';
 import { sampleOf, someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
 
-/** Release 0.8 stores, copies and restores this key too, without reading it. */
-const RECORD_KEY = `deploys/${DEFAULT_MACHINE}`;
+/** The name of the database follows. Release 0.8 stores, copies and restores this key too, without reading it. */
+const RECORD_PREFIX = 'deploys/';
 /** The pauses between the attempts of a check, while the cluster does not answer (ms). */
 const PAUSES = { firstMs: 20, maxMs: 1_000 };
 /** The time for one read of the record (ms). */
@@ -30,12 +30,12 @@ export type ClientSource = (wait: { readonly signal: AbortSignal }) => Promise<F
 /** Decides once after each start whether this member may serve with its release. A bad release stops here. */
 export class ReleaseCheck {
   state: ReleaseState = { kind: 'checking' };
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #release: Release;
   readonly #scratch: string;
   #hasPassedTrial = false;
 
-  constructor(member: TenantMember, release: Release, scratch: string) {
+  constructor(member: DatabaseMember, release: Release, scratch: string) {
     this.#member = member;
     this.#release = release;
     this.#scratch = scratch;
@@ -49,7 +49,7 @@ export class ReleaseCheck {
         if (await this.#attempt(await clientOf({ signal }))) return;
       } catch (thrown) {
         if (isFlotillaError(thrown, 'InvalidConfig'))
-          throw (this.state = { kind: 'refused', error: refusal(thrown) }).error;
+          throw (this.state = { kind: 'refused', error: refusal(thrown, this.#member.database) }).error;
         this.state = { kind: 'checking', obstacle: toFlotillaError(thrown).message };
         await Promise.allSettled([delay(runtime, backoffMs(PAUSES, attempt), signal)]);
       }
@@ -59,11 +59,12 @@ export class ReleaseCheck {
 
   /** Resolves to false if another member has changed the record meanwhile. */
   async #attempt(client: FlotillaClient): Promise<boolean> {
-    const [{ node, signal }, release] = [this.#member, this.#release];
+    const [{ node, signal, database }, release] = [this.#member, this.#release];
+    const key = RECORD_PREFIX + database;
     const call = { keyspace: DIRECTORY_KEYSPACE, signal };
-    const stored = await client.get(RECORD_KEY, { ...call, timeoutMs: READ_MS }).catch(async (error: unknown) => {
+    const stored = await client.get(key, { ...call, timeoutMs: READ_MS }).catch(async (error: unknown) => {
       // Any replica can tell that this is only a restart, which must not wait for a majority of their group.
-      const last = await client.get(RECORD_KEY, { ...call, timeoutMs: READ_MS, consistency: 'stale' });
+      const last = await client.get(key, { ...call, timeoutMs: READ_MS, consistency: 'stale' });
       if (last?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
       return last;
     });
@@ -76,12 +77,11 @@ export class ReleaseCheck {
           ?.all()
           .map(({ id }) => id) ?? [];
       record = withDeploy(record, release, { member: node.nodeId, members });
-      const isUnchanged =
-        stored === undefined ? missing(RECORD_KEY) : compare(RECORD_KEY, 'version', '=', stored.version);
+      const isUnchanged = stored === undefined ? missing(key) : compare(key, 'version', '=', stored.version);
       const { succeeded } = await client
         .txn()
         .if(isUnchanged)
-        .do(op.put(RECORD_KEY, JSON.stringify(record)))
+        .do(op.put(key, JSON.stringify(record)))
         .commit(call);
       if (!succeeded) return false;
     }
@@ -92,7 +92,7 @@ export class ReleaseCheck {
   /** Without tenants, no migration has run, and any list will do. */
   async #examine(client: FlotillaClient, record: DeployRecord | undefined): Promise<void> {
     const [member, release] = [this.#member, this.#release];
-    const tenants = await someTenants(client, member.signal);
+    const tenants = await someTenants(client, member);
     if (tenants.length === 0) return;
     if (record !== undefined)
       checkAgainst(record, release, (order) => member.runner.code.differsInOrder?.(order) === true);
@@ -104,7 +104,8 @@ export class ReleaseCheck {
   }
 }
 
-function refusal(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
+function refusal(cause: FlotillaError<'InvalidConfig'>, database: string): FlotillaError {
   const { key, reason } = cause.details;
-  return invalidConfig(key, `${reason}. This member stays unready, and has changed no tenant`, { cause });
+  const option = database === DEFAULT_MACHINE ? key : `machines.${database}.${key}`;
+  return invalidConfig(option, `${reason}. This member stays unready, and has changed no tenant`, { cause });
 }

@@ -8,19 +8,22 @@ import { tenantName } from '../format/tenant-errors.js';
 import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantQueues } from '../leader/tenant-queues.js';
 import type { TenantRuns } from '../leader/tenant-runs.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
 
-/** Purges the full-text indexes of all tenants of a led group, one at a time. Resolves to why words may be left. */
+/**
+ * Purges the full-text indexes of a database's tenants in a led group, one at a time. Resolves to why words may be
+ * left.
+ */
 export async function eraseFullText(
-  { node, replicas }: TenantMember,
+  { node, replicas, database }: DatabaseMember,
   { queues, runs }: { readonly queues: TenantQueues; readonly runs: TenantRuns },
   group: number,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { directory } = await replicas.caughtUp(node, group, signal);
   const missed = [];
-  for (const [key] of directory.all()) {
+  for (const [key] of directory.allOf(database)) {
     signal.throwIfAborted();
     runs.checkLeads(group);
     const reason = await purge(queues, { group, key });

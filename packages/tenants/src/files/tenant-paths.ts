@@ -1,4 +1,5 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
+import { DEFAULT_MACHINE, partsOfQualifiedKey } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { headOfTenant, isPlainKey, NO_KEY } from '../format/tenant-record.js';
 
@@ -11,10 +12,12 @@ export interface TenantPaths {
 }
 
 /** @param tenants The folder of all tenants of a group */
-export function pathsOf(tenants: string, key: string): TenantPaths {
-  // Only the part of a head in braces counts for its vShard.
+export function pathsOf(tenants: string, qualified: string): TenantPaths {
+  const { database, key } = partsOfQualifiedKey(qualified);
   const isPlain = isPlainKey(key);
-  const folder = `${tenants}/${vshardOfKey(isPlain ? key : headOfTenant(key))}`;
+  // Only the part of a head in braces counts for its vShard.
+  const vshard = vshardOfKey(isPlain ? key : headOfTenant(qualified));
+  const folder = `${tenants}/${database === DEFAULT_MACHINE ? '' : `${fileNameOf(database)}.`}${vshard}`;
   const stem = `${folder}/${isPlain ? key : fileNameOf(key)}`;
   return { folder, file: `${stem}.sqlite`, checksums: `${stem}.sums` };
 }

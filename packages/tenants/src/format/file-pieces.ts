@@ -1,5 +1,6 @@
 // A copy of a file as of one moment, which is read while the file changes.
 import { blob, flag, type Codec, list, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
+import { QUALIFIED_KEY } from '@flotilla/protocol/internal';
 import { RECORD, type TenantRecord } from './tenant-record.js';
 
 /** Whole pages in a row. They replace any that came before. */
@@ -25,7 +26,7 @@ export type CopyStep =
   | { readonly kind: 'forgotten' };
 
 const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
-const QUESTION_FIELDS = { key: utf8(), id: utf8(32), step: optional(varint) };
+const QUESTION_FIELDS = { key: QUALIFIED_KEY, id: utf8(32), step: optional(varint) };
 export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>(QUESTION_FIELDS);
 export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
   pieces: [0, { pieces: list(PIECE), record: optional(RECORD) }],

@@ -5,6 +5,7 @@ import { encodeJointEnvelope } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { PACKED_PAGES, TENANT_BLOCK } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
+import { qualifiedKey } from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { memoryDisk } from '../../test/memory-disk.js';
 import { fileNameOf } from '../files/tenant-paths.js';
@@ -56,16 +57,23 @@ async function snapshot(frames = FRAMES): Promise<Uint8Array> {
   return concat(chunks);
 }
 
-async function diskWithCheckpoint() {
-  const [disk, totals] = [memoryDisk(), { pages: 2, byMigrations: new Map([[1, 1]]) }];
-  await writeCheckpoint(
-    disk,
-    'g',
-    { record: changes, totals, largeChanges, doubted: [key], removedAt: 4, store: changes },
-    [],
-  );
+const folderOn = (disk: ReturnType<typeof memoryDisk>) => ({ disk, folder: 'g', pause: () => Promise.resolve() });
+
+async function diskWithCheckpoint(database = 'default') {
+  const [disk, totals] = [memoryDisk(), new Map([[database, { pages: 2, byMigrations: new Map([[1, 1]]) }]])];
+  const checkpoint = { record: changes, totals, largeChanges, doubted: [qualifiedKey(database, key)], removedAt: 4 };
+  const store = (async function* () {
+    yield changes;
+  })();
+  await writeCheckpoint(folderOn(disk), checkpoint, store, []);
   return disk;
 }
+
+test('a checkpoint with a named database keeps its bytes', async () => {
+  expect(toHex((await diskWithCheckpoint('team')).files.get('g/checkpoint')!)).toMatchInlineSnapshot(
+    `"43b19d980202010201047465616d020101010102c3a90501090101000108ff7465616d2fc3a9040102"`,
+  );
+});
 
 test('the formats of tenants keep their bytes', async () => {
   const request = {
@@ -127,7 +135,9 @@ test('a checkpoint with any flipped bit is refused', async () => {
   const whole = disk.files.get('g/checkpoint')!;
   for (const [at, byte] of whole.entries()) {
     disk.files.set('g/checkpoint', whole.with(at, byte ^ 1));
-    expect(() => readCheckpoint(disk, 'g')).toThrow(expect.objectContaining({ code: 'StorageCorrupt' }));
+    await expect(readCheckpoint(folderOn(disk), () => Promise.resolve())).rejects.toMatchObject({
+      code: 'StorageCorrupt',
+    });
   }
 });
 

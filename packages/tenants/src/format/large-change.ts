@@ -1,4 +1,5 @@
-import { type Codec, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, list, optional, struct, varint } from '@flotilla/bytes/internal';
+import { QUALIFIED_KEY } from '@flotilla/protocol/internal';
 
 /** A change that is too large for one entry. Its chunks lie in a file, each behind its checksum. */
 export interface LargeChange {
@@ -11,7 +12,7 @@ export interface LargeChange {
 }
 
 export const LARGE_CHANGE: Codec<LargeChange> = struct<LargeChange>({
-  key: utf8(),
+  key: QUALIFIED_KEY,
   version: varint,
   ends: list(varint),
   progress: optional(struct({ keptPages: varint, done: varint })),

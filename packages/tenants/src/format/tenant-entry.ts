@@ -1,6 +1,7 @@
 // The commands in the log of a group with tenants. All others are those of its store.
-import { type Codec, decode, encode, prefixed, rest, u8, union, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, decode, encode, prefixed, rest, u8, union, varint } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
+import { QUALIFIED_KEY } from '@flotilla/protocol/internal';
 import { RECORD, type TenantRecord } from './tenant-record.js';
 
 /** The first byte. A store would take it for the version of a command, and stop. */
@@ -39,7 +40,7 @@ export type TenantEntry =
   /** Gives up a change that is not committed. */
   | { readonly kind: 'drop'; readonly key: string; readonly version: number };
 
-const key = utf8();
+const key = QUALIFIED_KEY;
 const BASED = { key, base: varint };
 const CHANGE = { ...BASED, record: RECORD, keptPages: varint };
 

@@ -1,10 +1,13 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
+import { invalidConfig, shown } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE, partsOfQualifiedKey } from '@flotilla/protocol/internal';
 import { NO_KEY } from './tenant-record.js';
 
 /** For messages. */
-export function tenantName(key: string): string {
-  return key === NO_KEY ? 'the tenant without a key' : `the tenant ${shown(key)}`;
+export function tenantName(qualified: string): string {
+  const { database, key } = partsOfQualifiedKey(qualified);
+  const name = key === NO_KEY ? 'the tenant without a key' : `the tenant ${shown(key)}`;
+  return database === DEFAULT_MACHINE ? name : `${name} of ${shown(database)}`;
 }
 
 export function damagedTenant(key: string, path: string, reason: string): FlotillaError<'StorageCorrupt'> {
@@ -29,4 +32,15 @@ export function noSpace(quota: 'tenant' | 'disk', used: number, limit: number): 
       ? `the tenant would take ${used} bytes, and tenantBytesMax is ${limit}; nothing was changed. Delete rows, or raise that limit`
       : 'the disk of a member with this tenant has no space for this; nothing was changed. Delete rows in small steps, remove tenants, or add members';
   return new FlotillaError('QuotaExceeded', { message, details: { quota, used, limit } });
+}
+
+/** A program has given a database the name of a typed machine that has instances. */
+export function nameOfMachine(name: string): FlotillaError<'InvalidConfig'> {
+  const reason = `${shown(name)} has instances of a typed machine, so it cannot be a database. Choose another name`;
+  return invalidConfig('machines', reason);
+}
+
+/** The other way round. */
+export function nameOfDatabase(name: string): FlotillaError<'InvalidConfig'> {
+  return invalidConfig('machines', `${shown(name)} has tenants, so it cannot be a typed machine. Choose another name`);
 }

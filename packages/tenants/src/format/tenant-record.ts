@@ -2,7 +2,7 @@
 // typed machines.
 import { utf8Encode } from '@flotilla/bytes';
 import { type Codec, decode, encode, prefixed, struct, u32, u8, varint } from '@flotilla/bytes/internal';
-import { checkSize, invalidArgument, malformed, shown } from '@flotilla/errors/internal';
+import { check, checkSize, malformed } from '@flotilla/errors/internal';
 import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {
   DEFAULT_MACHINE,
@@ -11,6 +11,9 @@ import {
   instanceOfHead,
   instancesPrefix,
   keyspacePrefix,
+  MACHINE_NAME,
+  partsOfQualifiedKey,
+  qualifiedKey,
   toOneByteString,
 } from '@flotilla/protocol/internal';
 
@@ -18,9 +21,6 @@ import {
 const KEY_BYTES_MAX = 80;
 /** Stands for the tenant without a key. No other key is empty. */
 export const NO_KEY = '';
-
-/** Begins the keys of all records in a store. */
-export const RECORDS_PREFIX: string = keyspacePrefix(0) + instancesPrefix(DEFAULT_MACHINE);
 
 /** What all replicas know of a tenant. */
 export interface TenantRecord {
@@ -59,9 +59,30 @@ export function decodeRecord(bytes: Uint8Array): TenantRecord {
   return decode(RECORD, bytes, malformed('the record of a tenant'));
 }
 
+/** Undefined unless the value is a record. The key of a head may also have the state of a typed machine. */
+export function recordIn(value: Uint8Array | undefined): TenantRecord | undefined {
+  if (value?.[0] !== TENANT_HEAD_FORMAT) return undefined;
+  try {
+    return decodeRecord(value);
+  } catch {
+    // A client has written it, before its cluster had databases.
+    return undefined;
+  }
+}
+
+/** Begins the keys of a database's records in a store. */
+export function recordsPrefixOf(database: string): string {
+  return keyspacePrefix(0) + instancesPrefix(database);
+}
+
+export function databaseOf(qualified: string): string {
+  return partsOfQualifiedKey(qualified).database;
+}
+
 /** The key that clients name. */
-export function headOfTenant(key: string): string {
-  return headKeyOf(key === NO_KEY ? undefined : key);
+export function headOfTenant(qualified: string): string {
+  const { database, key } = partsOfQualifiedKey(qualified);
+  return headKeyOf(key === NO_KEY ? undefined : key, database);
 }
 
 /** Most keys need no escaping, in the store or as the name of a file. */
@@ -70,35 +91,43 @@ export function isPlainKey(key: string): boolean {
 }
 
 /** The key in the store. */
-export function storedKeyOfTenant(key: string): string {
-  if (isPlainKey(key)) return `${RECORDS_PREFIX}${key}}`;
-  return keyspacePrefix(0) + toOneByteString(utf8Encode(headOfTenant(key)));
+export function storedKeyOfTenant(qualified: string): string {
+  const { database, key } = partsOfQualifiedKey(qualified);
+  if (isPlainKey(key)) return `${recordsPrefixOf(database)}${key}}`;
+  return keyspacePrefix(0) + toOneByteString(utf8Encode(headOfTenant(qualified)));
 }
 
-export function tenantOfStoredKey(stored: string): string {
-  return tenantOfHead(fromOneByteString(stored, keyspacePrefix(0).length));
+/** The qualified key. Undefined for a key of a store that cannot be a tenant's. */
+export function tenantOfStoredKey(stored: string): string | undefined {
+  const isHead = stored.endsWith('}') && stored.startsWith(keyspacePrefix(0));
+  const instance = isHead ? instanceOfHead(fromOneByteString(stored, keyspacePrefix(0).length)) : undefined;
+  const { machine, key = NO_KEY } = instance ?? {};
+  return machine === undefined || isTooLong(key) ? undefined : qualifiedKey(machine, key);
 }
 
-/** @throws {FlotillaError} InvalidArgument, LimitExceeded */
-export function tenantOfHead(head: Uint8Array): string {
-  const instance = instanceOfHead(head);
-  if (instance === undefined) throw invalidArgument('key', 'it does not name a tenant');
-  const { machine, key = NO_KEY } = instance;
-  if (machine !== DEFAULT_MACHINE)
-    throw invalidArgument(
-      'machine',
-      `this cluster has no machine ${shown(machine)}. Its tenants are those of "default"`,
-    );
-  return withinLimit(key);
+/** The first key of a store after all those of one tenant. */
+export function keyAfterTenant(stored: string): string {
+  const end = stored.indexOf('}');
+  return end < 0 ? `${stored}\0` : `${stored.slice(0, end)}~`;
 }
 
-/** The key that a program gives. @throws {FlotillaError} InvalidArgument, LimitExceeded */
-export function checkTenantKey(key: string | undefined): string {
+/**
+ * Checks the key that a program gives, and qualifies it. Within this package, `key` is always a qualified one.
+ *
+ * @throws {FlotillaError} InvalidArgument, LimitExceeded
+ */
+export function checkTenantKey(key: string | undefined, database: string = DEFAULT_MACHINE): string {
   headKeyOf(key);
-  return withinLimit(key ?? NO_KEY);
+  check('database', database, MACHINE_NAME);
+  if (key !== undefined && isTooLong(key)) checkSize('the key of a tenant', utf8Encode(key).length, KEY_BYTES_MAX);
+  return qualifiedKey(database, key ?? NO_KEY);
 }
 
-function withinLimit(key: string): string {
-  if (3 * key.length > KEY_BYTES_MAX) checkSize('the key of a tenant', utf8Encode(key).length, KEY_BYTES_MAX);
-  return key;
+/** The key as its program gives it; null for the tenant without one. */
+export function publicKeyOf(qualified: string): string | null {
+  return partsOfQualifiedKey(qualified).key || null;
+}
+
+function isTooLong(key: string): boolean {
+  return 3 * key.length > KEY_BYTES_MAX && utf8Encode(key).length > KEY_BYTES_MAX;
 }

@@ -5,7 +5,7 @@ import { scrubTenants } from './scrubbing.js';
 
 test('a pass doubts a file that cannot be opened, and goes on', async () => {
   const world = new VirtualWorld();
-  const directory = { all: () => ['a', 'b'].map((key) => [key, { pages: 1 }]) };
+  const directory = { isEmpty: false, all: () => ['a', 'b'].map((key) => [key, { pages: 1 }]) };
   const replica = { group: 1, directory, files: { doubt: vi.fn<(key: string) => void>() } };
   const replicas = { all: () => [replica], find: () => replica, caughtUp: async () => replica };
   const checked: string[] = [];

@@ -16,7 +16,7 @@ export async function scrubTenants(member: TenantMember, mending: Mending): Prom
   const { node, runtime, replicas, signal } = member;
   const pace = (bytes: number): Promise<void> => delay(runtime, (1_000 * bytes) / BYTES_PER_SECOND, signal);
   const scrub = async (group: number): Promise<void> => {
-    if (replicas.find(group)?.directory.pages === 0) return;
+    if (replicas.find(group)?.directory.isEmpty !== false) return;
     const replica = await replicas.caughtUp(node, group, signal);
     for (const [key, { pages }] of replica.directory.all()) {
       await mending.check(replica, key, pace).catch((error: unknown) => {

@@ -7,7 +7,7 @@ import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
 import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
-import type { TenantAddress, ReadJob, WriteJob } from './jobs.js';
+import { notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
 import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import type { CallsOfRequest, MigrationOrder } from './runner.js';
 import type { Ran, TenantRuns } from './tenant-runs.js';
@@ -33,22 +33,22 @@ export async function runQueries(
   if (tenant.record !== undefined && jobs.every(({ needsNoSchema }) => needsNoSchema))
     tenant = { ...tenant, wanted: { schema: tenant.record.schema, migrations: [] } };
   const queries = jobs.filter(({ calls }) => calls.length > 0);
-  let outcomes: Ran['outcomes'] = [];
+  let run: Omit<Ran, 'log' | typeof Symbol.dispose> = { outcomes: [] };
   try {
     if (runs.isOutdated(tenant)) await runs.migrate(tenant);
     else if (queries.length > 0) {
       using ran = await runs.query(tenant, queries);
       if (!isUnchanged(tenant)) throw changedMeanwhile();
-      ({ outcomes } = ran);
+      run = ran;
     }
   } catch (error) {
     const refusal = refusalOf(error);
     for (const job of jobs) job.answer(refusal);
     return [];
   }
-  for (const [at, [outcome]] of outcomes.entries()) queries[at]?.answer(outcome);
+  for (const [at, [outcome]] of run.outcomes.entries()) queries[at]?.answer(outcome, notesOf(run, at));
   for (const job of jobs) if (job.calls.length === 0) job.answer(undefined);
-  return queries.slice(outcomes.length);
+  return queries.slice(run.outcomes.length);
 }
 
 /**

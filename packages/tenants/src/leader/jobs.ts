@@ -1,17 +1,31 @@
 // What waits in the queue of a tenant.
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import type { Call } from '@flotilla/protocol/internal';
-import type { CallsOfRequest, LoadOrder, MigrationOrder } from './runner.js';
+import type { CallsOfRequest, LoadOrder, MigrationOrder, Run } from './runner.js';
 
 /** A query, or without calls the order to bring the tenant up to date. */
 export interface ReadJob extends CallsOfRequest, Pick<MigrationOrder, 'given'> {
   /** It works on any schema, so the tenant is not migrated for it. */
   readonly needsNoSchema?: boolean;
+  /** Whether other followers could share its result. */
+  readonly isFollowed?: boolean;
   /** False once nobody waits for it. */
   readonly isWanted: () => boolean;
   /** Without calls, the outcome is undefined unless it is a refusal. */
-  readonly answer: (outcome: Uint8Array | undefined) => void;
+  readonly answer: (outcome: Uint8Array | undefined, notes?: QueryNotes) => void;
   readonly fail: (error: unknown) => void;
+}
+
+/** How a query has run. */
+export interface QueryNotes {
+  readonly hasReadCaller: boolean;
+  /** Its share of the time of its batch. */
+  readonly ms: number;
+}
+
+/** @param at The index of the query in its run */
+export function notesOf(run: Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'>, at: number): QueryNotes {
+  return { hasReadCaller: run.callerReaders?.includes(at) !== false, ms: (run.runMs ?? 0) / run.outcomes.length };
 }
 
 export type Task =

@@ -3,8 +3,15 @@ import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf }
 import type { Deploys } from '../deploys/deploys.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { leads, type TenantMember } from '../tenant-member.js';
+import type { TenantRunner } from './runner.js';
 import type { TenantQueues } from './tenant-queues.js';
 import type { FreeSpace } from './free-space.js';
+
+interface Database {
+  readonly runner: TenantRunner;
+  readonly queues: TenantQueues;
+  readonly deploys: Deploys;
+}
 
 interface Declined {
   readonly member: number;
@@ -29,17 +36,15 @@ const DECLINED_MS = 5_000;
  */
 export class LeaderFitness {
   readonly #member: TenantMember;
-  readonly #queues: TenantQueues;
+  readonly #databases: readonly Database[];
   readonly #space: FreeSpace;
-  readonly #deploys: Deploys;
   readonly #declined = new Map<number, Declined & { readonly until: number }>();
   /** Since when this member declines each group. */
   #unfitSince: ReadonlyMap<number, number> = new Map();
 
-  constructor(member: TenantMember, queues: TenantQueues, space: FreeSpace, deploys: Deploys) {
-    this.#deploys = deploys;
+  constructor(member: TenantMember, space: FreeSpace, databases: readonly Database[]) {
     this.#member = member;
-    this.#queues = queues;
+    this.#databases = databases;
     this.#space = space;
     (servicesOf(member.node) as MemberServices).serveRequests(DECLINE, async (declined) => {
       this.#declined.set(declined.member, { ...declined, until: member.runtime.now() + DECLINED_MS });
@@ -50,14 +55,13 @@ export class LeaderFitness {
 
   /** Call it once a second. */
   check(): void {
-    const { runtime, replicas, runner } = this.#member;
+    const { runtime, replicas } = this.#member;
     const now = runtime.now();
-    const long = this.#queues.runningSince(now - LONG_RUN_MS);
+    const long = this.#databases.flatMap(({ queues }) => queues.runningSince(now - LONG_RUN_MS));
     const all = replicas.all();
     for (const replica of all) replica.hasLongRun = long.some(({ group }) => group === replica.group);
     this.#noteUnfitLeaders();
-    const isOnTrial = this.#deploys.state.kind === 'trying' || this.#deploys.state.kind === 'refused';
-    const unfit = this.#space.isExhausted || runner.isDead === true || isOnTrial ? all : [];
+    const unfit = this.#space.isExhausted || this.#databases.some(cannotRun) ? all : [];
     this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
     // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
     const awaited = long.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
@@ -67,8 +71,8 @@ export class LeaderFitness {
   #noteUnfitLeaders(): void {
     const { runtime, replicas } = this.#member;
     for (const [member, { until }] of this.#declined) if (until <= runtime.now()) this.#declined.delete(member);
-    for (const replica of replicas.all())
-      replica.unfitLeaders = [...this.#deploys.olderMembers, ...this.#decliners(replica.group)];
+    const older = this.#databases.flatMap(({ deploys }) => deploys.olderMembers);
+    for (const replica of replicas.all()) replica.unfitLeaders = [...older, ...this.#decliners(replica.group)];
   }
 
   #decliners(group: number): number[] {
@@ -93,4 +97,8 @@ export class LeaderFitness {
       if (next !== undefined) void Promise.allSettled([node.transfer(group, next)]);
     }
   }
+}
+
+function cannotRun({ runner, deploys: { state } }: Database): boolean {
+  return runner.isDead === true || state.kind === 'trying' || state.kind === 'refused';
 }

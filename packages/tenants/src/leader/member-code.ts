@@ -1,7 +1,7 @@
 import { list, nothing, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
-import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 
 /** The names of a member's functions, and the number and the checksum of its migrations. Release 0.8 knows no more. */
 export interface CodeNames {
@@ -22,14 +22,14 @@ const ASK_MS = 1_000;
 
 /** Knows the code of the other members, which differs during a deploy. It asks each once after its start. */
 export class MemberCode {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #known = new Map<number, { readonly hostEpoch: number | undefined; readonly code: CodeNames }>();
   readonly #handingOver = new Set<number>();
 
   /** @param checkAccepted Throws while no group should come to this member for its code */
-  constructor(member: TenantMember, checkAccepted: () => void) {
+  constructor(member: DatabaseMember, checkAccepted: () => void) {
     this.#member = member;
-    (servicesOf(member.node) as MemberServices).serveRequests(ASK_CODE, async () => {
+    member.requests.serve(member.database, ASK_CODE, async () => {
       checkAccepted();
       const { commands, queries, release } = member.runner.code;
       return { commands, queries, migrations: release.migrations.length, schema: release.schema };
@@ -38,12 +38,15 @@ export class MemberCode {
 
   /** By member. One that does not answer is left out. */
   async ofOthers(): Promise<ReadonlyMap<number, CodeNames>> {
-    const peers = peersOf(this.#member.node);
+    const { node, database, requests } = this.#member;
+    const peers = peersOf(node);
     if (peers === undefined) return new Map();
     const ask = async (other: number): Promise<readonly [number, CodeNames]> => {
       const [known, hostEpoch] = [this.#known.get(other), peers.hostEpochOf(other)];
       const isCurrent = known !== undefined && known.hostEpoch === hostEpoch;
-      const code = isCurrent ? known.code : await peers.call(other, ASK_CODE, undefined, { timeoutMs: ASK_MS });
+      const code = isCurrent
+        ? known.code
+        : await requests.call({ member: other, database, timeoutMs: ASK_MS }, ASK_CODE, undefined);
       this.#known.set(other, { hostEpoch, code });
       return [other, code];
     };

@@ -4,7 +4,7 @@ import { groupOfVshard, VSHARD_COUNT } from '@flotilla/routing';
 import { delay, turn } from '@flotilla/runtime';
 import type { Deploys } from '../deploys/deploys.js';
 import type { MigrationList } from '../deploys/release.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import type { TenantQueues } from './tenant-queues.js';
 import type { TenantRuns } from './tenant-runs.js';
 
@@ -32,12 +32,12 @@ interface Progress {
 
 /** Migrates all tenants of a group, for `migrateAll`. One that fails does not keep the others from their turn. */
 export class MigrationWalks {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #parts: WalkParts;
   readonly #walks = new Map<string, { readonly ended: Promise<void>; readonly progress: Progress }>();
   readonly #slots: Promise<unknown>[] = Array.from({ length: TENANTS_AT_ONCE }, () => Promise.resolve());
 
-  constructor(member: TenantMember, parts: WalkParts) {
+  constructor(member: DatabaseMember, parts: WalkParts) {
     this.#member = member;
     this.#parts = parts;
   }
@@ -82,7 +82,7 @@ export class MigrationWalks {
     const { runtime, node, replicas, signal } = this.#member;
     const replica = await replicas.caughtUp(node, group, signal);
     const wanted = this.#parts.deploys.newest;
-    for (const [key, record] of replica.directory.all()) {
+    for (const [key, record] of replica.directory.allOf(this.#member.database)) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);
       if (!this.#parts.runs.mustMigrate({ record, wanted })) continue;

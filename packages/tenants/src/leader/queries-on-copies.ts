@@ -4,11 +4,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import { overloaded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { turn } from '@flotilla/runtime';
+import { fileNameOf } from '../files/tenant-paths.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { type PrivateCopy, privateCopyOf } from '../healing/private-copy.js';
-import type { TenantMember } from '../tenant-member.js';
+import type { DatabaseMember } from '../tenant-member.js';
 import { givenFor } from './batches.js';
-import type { TenantAddress, ReadJob, Running } from './jobs.js';
+import { notesOf, type ReadJob, type Running, type TenantAddress } from './jobs.js';
 import type { TenantQueues } from './tenant-queues.js';
 import type { PreparedTenant } from './prepared-tenant.js';
 import type { TenantRuns } from './tenant-runs.js';
@@ -20,6 +21,8 @@ const COPIES_MAX = 4;
 const WAITING_MAX = 1_024;
 const BATCH_MAX = 32;
 
+export type QueryKind = 'linearizable' | 'stale' | 'followed';
+
 /** The calls of one query to one tenant. Those that wait share the next copy. */
 interface Queue extends TenantAddress {
   readonly name: string;
@@ -30,9 +33,9 @@ interface Queue extends TenantAddress {
   since: number | undefined;
 }
 
-/** Runs stale queries, and those that have lately not ended, beside the queues of their tenants. */
+/** Runs stale queries, slow followed ones, and those that have lately not ended, beside the queues of their tenants. */
 export class QueriesOnCopies {
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #runs: TenantRuns;
   readonly #queues: TenantQueues;
   /** By line, and then by tenant in the order of their turns. */
@@ -40,17 +43,17 @@ export class QueriesOnCopies {
   #copiedBytes = 0;
   #copies = 0;
 
-  constructor(member: TenantMember, runs: TenantRuns, queues: TenantQueues) {
+  constructor(member: DatabaseMember, runs: TenantRuns, queues: TenantQueues) {
     this.#member = member;
     this.#runs = runs;
     this.#queues = queues;
   }
 
   /** Takes a query, or gives it to the queue of its tenant. @throws {FlotillaError} Overloaded */
-  read(address: TenantAddress, job: ReadJob, isStale: boolean): void {
+  read(address: TenantAddress, job: ReadJob, kind: QueryKind): void {
     const call = job.calls[0] as Call;
     const { name } = call;
-    if (!this.#needsCopy(address, call, isStale)) return this.#queues.read(address, job);
+    if (!this.#needsCopy(address, call, kind)) return this.#queues.read(address, job);
     const line = this.#pagesOf(address) <= SMALL_PAGES_MAX ? `${name} ${address.key}` : name;
     const queues = this.#lines.get(line) ?? new Map<string, Queue>();
     const queue = queues.get(address.key) ?? { ...address, name, line, jobs: [], since: undefined };
@@ -70,12 +73,14 @@ export class QueriesOnCopies {
   }
 
   /** On the event loop, nothing else happens during a query anyway. */
-  #needsCopy(address: TenantAddress, call: Call, isStale: boolean): boolean {
+  #needsCopy(address: TenantAddress, call: Call, kind: QueryKind): boolean {
     const [{ queries }, { key }] = [this.#runs, address];
     if (this.#member.runner.blocks) return false;
     if (queries.wasUnended(key, call)) return true;
-    if (!isStale) return false;
+    if (kind === 'linearizable') return false;
     const pages = this.#pagesOf(address);
+    // A slow query would keep commands waiting in each round of its followers.
+    if (kind === 'followed') return queries.speedOf(key, call, pages) === 'slow';
     if (pages <= SMALL_PAGES_MAX) return true;
     const speed = queries.speedOf(key, call, pages);
     return speed === undefined ? pages <= UNKNOWN_PAGES_MAX : speed !== 'quick';
@@ -131,7 +136,8 @@ export class QueriesOnCopies {
 
   async #copyOf({ replica, key }: PreparedTenant): Promise<PrivateCopy | undefined> {
     try {
-      return await privateCopyOf(replica, key, `query-${this.#copies++}`, () => turn(this.#member.runtime));
+      const name = `query-${fileNameOf(this.#member.database)}-${this.#copies++}`;
+      return await privateCopyOf(replica, key, name, () => turn(this.#member.runtime));
     } catch (error) {
       if (isFlotillaError(error)) return undefined;
       throw error;
@@ -158,8 +164,8 @@ export class QueriesOnCopies {
     while (jobs.length > 0) {
       const batch = jobs.splice(0, BATCH_MAX).filter((job) => job.isWanted());
       try {
-        const outcomes = batch.length === 0 ? [] : await this.#runs.queryCopy(tenant, file, batch);
-        for (const [outcome] of outcomes) batch.shift()?.answer(outcome);
+        const run = batch.length === 0 ? { outcomes: [] } : await this.#runs.queryCopy(tenant, file, batch);
+        for (const [at, [outcome]] of run.outcomes.entries()) batch.shift()?.answer(outcome, notesOf(run, at));
       } finally {
         jobs.unshift(...batch);
       }

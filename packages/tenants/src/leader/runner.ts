@@ -53,6 +53,8 @@ export interface RunOrder extends MigrationOrder {
   readonly record: TenantRecord | undefined;
   /** For queries of a small tenant: the runner works on a copy, so the file may change once it has read that. */
   readonly needsCopy?: boolean | undefined;
+  /** Whether the run must tell which queries have read `db.caller`. That makes them slower. */
+  readonly notesCallerReaders?: boolean | undefined;
   /** Whether it may lack migrations, which then run first. */
   readonly mustMigrate: boolean;
   /** The version that the tenant gets with this run's change. */
@@ -98,6 +100,8 @@ export interface Run extends Disposable {
   readonly writtenPages: number;
   /** How long its queries have run, without the wait for their turn (ms). */
   readonly runMs?: number | undefined;
+  /** The indexes of the queries that have read `db.caller`. Undefined if that is not known. */
+  readonly callerReaders?: readonly number[] | undefined;
   /** Rejects with StorageCorrupt or StorageFailed. */
   nextChunk(): Promise<Chunk>;
 }

@@ -10,16 +10,16 @@ import type { MigrationList } from '../deploys/release.js';
 import type { FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
-import { tenantName } from '../format/tenant-errors.js';
+import { nameOfMachine, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import type { TenantMember } from '../tenant-member.js';
-import { ChangeProposer } from './change-proposer.js';
+import type { DatabaseMember } from '../tenant-member.js';
+import type { ChangeProposer } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
 import { FileChecks } from './file-checks.js';
-import { FreeSpace } from './free-space.js';
+import type { FreeSpace } from './free-space.js';
 import type { ReadJob, TenantAddress, WriteJob } from './jobs.js';
 import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import { QueryHistory } from './query-history.js';
@@ -42,12 +42,19 @@ const LONG_RUN_MS = 200;
 const [VERSIONS_AT_ONCE, VERSION_BYTES] = [256, 6];
 
 /** A run whose change is not logged yet. */
-export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs'> {
+export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'> {
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
   log(requests: readonly SessionCommand[]): Promise<boolean>;
 }
 
-type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs'>;
+interface RunParts {
+  readonly mending: Mending;
+  readonly deploys: Deploys;
+  readonly space: FreeSpace;
+  readonly proposer: ChangeProposer;
+}
+
+type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders'>;
 
 /** What is known of a tenant's next record before its file is compared. */
 interface Next extends Pick<TenantRecord, 'version' | 'migrations' | 'schema'> {
@@ -61,7 +68,7 @@ export class TenantRuns {
   readonly space: FreeSpace;
   readonly queries: QueryHistory = new QueryHistory();
   readonly stuck: StuckCalls = new StuckCalls();
-  readonly #member: TenantMember;
+  readonly #member: DatabaseMember;
   readonly #deploys: Deploys;
   readonly #checks: FileChecks;
   readonly #limits: SizeLimits;
@@ -69,17 +76,13 @@ export class TenantRuns {
   readonly #appliedTerms = new WeakMap<TenantReplica, number>();
   #random = new ByteReader(new Uint8Array(0));
 
-  constructor(
-    member: TenantMember,
-    { mending, deploys }: { readonly mending: Mending; readonly deploys: Deploys },
-    tenantBytesMax: number,
-  ) {
+  constructor(member: DatabaseMember, { mending, deploys, space, proposer }: RunParts, tenantBytesMax: number) {
     this.#deploys = deploys;
     this.#member = member;
     this.#checks = new FileChecks(member, mending);
-    this.space = new FreeSpace(member);
+    this.space = space;
     this.#limits = new SizeLimits(this.space, tenantBytesMax);
-    this.proposer = new ChangeProposer(member, this.space);
+    this.proposer = proposer;
     this.failedMigrations = new FailedMigrations(member, deploys);
   }
 
@@ -103,6 +106,7 @@ export class TenantRuns {
       });
     }
     checkOpen(replica);
+    if (replica.directory.hasInstanceAt(key)) throw nameOfMachine(this.#member.database);
     return { group, key, replica, record: replica.directory.get(key), wanted };
   }
 
@@ -136,24 +140,20 @@ export class TenantRuns {
       jobs,
       this.#member.runner.blocks,
     );
-    const ran = await this.#run(
-      tenant,
-      { kind: 'queries', requests: callsOf(jobs), recursionMs: watch.recursionMs },
-      watch,
-    );
+    const ran = await this.#run(tenant, queriesOf(jobs, watch), watch);
     watch.ended(ran);
     return ran;
   }
 
-  /** Runs queries on a file that is not the tenant's own, or on the runner's copy of it. Resolves to their outcomes. */
+  /** Runs queries on a file that is not the tenant's own, or on the runner's copy of it. */
   async queryCopy(
     tenant: PreparedTenant,
     file: Pick<RunOrder, 'paths' | 'needsCopy'> & { readonly record: TenantRecord },
     jobs: readonly ReadJob[],
-  ): Promise<Run['outcomes']> {
+  ): Promise<Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'>> {
     const [{ runner }, { key }, { paths, record, needsCopy }] = [this.#member, tenant, file];
     const watch = new QueryWatch(this, { key, pages: record.pages }, jobs, runner.blocks);
-    const calls: Calls = { kind: 'queries', requests: callsOf(jobs), recursionMs: watch.recursionMs };
+    const calls: Calls = queriesOf(jobs, watch);
     const order = {
       ...calls,
       ...this.#limits.ofRun(tenant),
@@ -166,7 +166,7 @@ export class TenantRuns {
     };
     using run = await runner.run(order, watch);
     watch.ended(run);
-    return run.outcomes;
+    return run;
   }
 
   async #run(tenant: PreparedTenant, calls: Calls, given: RunWatch): Promise<Ran> {
@@ -301,6 +301,7 @@ export class TenantRuns {
     return {
       outcomes: run.outcomes,
       runMs: run.runMs,
+      callerReaders: run.callerReaders,
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };
@@ -321,4 +322,9 @@ function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
 /** What the record of a tenant notes of its migrations. */
 function notedOf({ migrations, schema }: MigrationList): Pick<TenantRecord, 'migrations' | 'schema'> {
   return { migrations: migrations.length, schema };
+}
+
+function queriesOf(jobs: readonly ReadJob[], { recursionMs }: QueryWatch): Calls {
+  const notesCallerReaders = jobs.some(({ isFollowed }) => isFollowed === true);
+  return { kind: 'queries', requests: callsOf(jobs), recursionMs, notesCallerReaders };
 }

@@ -1,5 +1,8 @@
 // The arguments of an operator's orders, which travel as calls with the question `tenant`.
 import { type Codec, rest, union, utf8, varint } from '@flotilla/bytes/internal';
+import { malformed } from '@flotilla/errors/internal';
+
+export const NOT_AN_ORDER: ReturnType<typeof malformed> = malformed('an order for a tenant');
 
 export type WriteOrder =
   /** A part of a file. Its outcome is false if the leader lacks the earlier ones. */

@@ -1,6 +1,7 @@
 // What an operator sees of tenants. It comes from their records, so no file is opened.
 import type { FlotillaClient, InstanceOptions, PageOptions } from '@flotilla/client';
-import { decodeRecord, headOfTenant, NO_KEY } from '../format/tenant-record.js';
+import { qualifiedKey } from '@flotilla/protocol/internal';
+import { headOfTenant, NO_KEY, publicKeyOf, recordIn } from '../format/tenant-record.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 
 export interface TenantFacts {
@@ -19,18 +20,19 @@ export async function factsOfTenant(
   key: string,
   options: Pick<InstanceOptions, 'signal' | 'timeoutMs'> = {},
 ): Promise<TenantFacts | undefined> {
-  const stored = await client.get(headOfTenant(key), options);
-  if (stored === undefined) return undefined;
-  const { pages, migrations, changedAtMs } = decodeRecord(stored.value);
-  return { key: key === NO_KEY ? null : key, bytes: pages * PAGE_BYTES, migrations, changedAtMs };
+  const record = recordIn((await client.get(headOfTenant(key), options))?.value);
+  if (record === undefined) return undefined;
+  const { pages, migrations, changedAtMs } = record;
+  return { key: publicKeyOf(key), bytes: pages * PAGE_BYTES, migrations, changedAtMs };
 }
 
 /** In the order of their keys. */
 export async function tenantPage(
   client: FlotillaClient,
+  database: string,
   options: PageOptions & { readonly prefix?: string },
 ): Promise<{ readonly tenants: TenantFacts[]; readonly cursor: string | undefined }> {
-  const { items, cursor } = await client.machine().list(options).page();
-  const facts = await Promise.all(items.map((key) => factsOfTenant(client, key ?? NO_KEY)));
+  const { items, cursor } = await client.machine(database).list(options).page();
+  const facts = await Promise.all(items.map((key) => factsOfTenant(client, qualifiedKey(database, key ?? NO_KEY))));
   return { tenants: facts.filter((each) => each !== undefined), cursor };
 }

@@ -1,12 +1,17 @@
-import { ByteReader, ByteWriter, crc32c } from '@flotilla/bytes';
-import { blob, type Codec, decode, list, mapOf, rest, struct, utf8, varint, versioned } from '@flotilla/bytes/internal';
+// checkpoint = u32 CRC32C of the rest, u8 version, the fields of `Checkpoint`, a snapshot of the store
+//
+// The store may be large, so it is read and written in pieces, and other work runs between them.
+import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { blob, type Codec, convert, encode, list, mapOf, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import { unsupportedVersion } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE, QUALIFIED_KEY } from '@flotilla/protocol/internal';
+import { type DiskFile, readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
 import { LARGE_CHANGE, type LargeChange } from '../format/large-change.js';
 import { CHECKSUM_BYTES } from '../format/page-sums.js';
-import type { Totals } from './directory.js';
+import { type DatabaseTotals, NO_TENANTS, type Totals } from './directory.js';
 
-/** All that a replica knows at one index, apart from the content of its files. */
+/** All that a replica knows at one index, apart from its store and the content of its files. */
 export interface Checkpoint {
   /** That of the host, with the sessions. */
   readonly record: Uint8Array;
@@ -16,56 +21,115 @@ export interface Checkpoint {
   readonly doubted: readonly string[];
   /** The index of the last removal whose bytes may still be in this server's log; 0 if there is none. */
   readonly removedAt: number;
-  /** A snapshot of the store. */
-  readonly store: Uint8Array;
 }
 
-const CHECKPOINT: Codec<Checkpoint> = versioned(
-  1,
-  struct<Checkpoint>({
-    record: blob(),
-    totals: struct<Totals>({ pages: varint, byMigrations: mapOf(varint, varint) }),
-    largeChanges: list(LARGE_CHANGE),
-    doubted: list(utf8()),
-    removedAt: varint,
-    store: rest,
-  }),
+/** Where a replica keeps its checkpoint. */
+export interface CheckpointFolder {
+  readonly disk: TenantDisk;
+  readonly folder: string;
+  /** Lets other work run. */
+  readonly pause: () => Promise<void>;
+}
+
+const PIECE_BYTES = 262_144;
+
+const OF_DATABASE = struct<DatabaseTotals>({ pages: varint, byMigrations: mapOf(varint, varint) });
+const OF_DEFAULT = convert(
+  OF_DATABASE,
+  (totals): Totals => (totals.byMigrations.size === 0 ? NO_TENANTS : new Map([[DEFAULT_MACHINE, totals]])),
+  (totals) => totals.get(DEFAULT_MACHINE) ?? { pages: 0, byMigrations: new Map() },
 );
 
-/** Undefined if there is none. @throws {FlotillaError} StorageCorrupt, IncompatibleVersion */
-export function readCheckpoint(disk: TenantDisk, folder: string): Checkpoint | undefined {
+function fieldsWith(totals: Codec<Totals>): Codec<Checkpoint> {
+  const largeChanges = list(LARGE_CHANGE);
+  return struct<Checkpoint>({ record: blob(), totals, largeChanges, doubted: list(QUALIFIED_KEY), removedAt: varint });
+}
+
+/** From version 1. Release 0.8 reads the first, which is written unless a named database has tenants. */
+const VERSIONS = [fieldsWith(OF_DEFAULT), fieldsWith(mapOf(utf8(), OF_DATABASE))] as const;
+
+/**
+ * Resolves to undefined if there is none. Rejects with StorageCorrupt or IncompatibleVersion.
+ *
+ * @param restore Gets the snapshot of the store
+ */
+export async function readCheckpoint(
+  { disk, folder, pause }: CheckpointFolder,
+  restore: (store: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<Checkpoint | undefined> {
   const path = `${folder}/checkpoint`;
   using file = disk.open(path);
   if (file === undefined) return undefined;
-  const bytes = readOrZeros(file, 0, new Uint8Array(file.size));
-  const content = bytes.subarray(CHECKSUM_BYTES);
-  if (content.length > 0 && new ByteReader(bytes).u32() === crc32c(content)) return decode(CHECKPOINT, content);
-  const reason = 'its checksum is wrong';
-  throw new FlotillaError('StorageCorrupt', {
-    message: `${path} is damaged: ${reason}`,
-    details: { path, offset: 0, reason },
-  });
+  let checksum = 0;
+  for await (const piece of piecesOf(file, CHECKSUM_BYTES, pause)) checksum = crc32c(piece, checksum);
+  const stored = new ByteReader(readOrZeros(file, 0, new Uint8Array(CHECKSUM_BYTES))).u32();
+  if (file.size <= CHECKSUM_BYTES || stored !== checksum) throw damaged(path, 'its checksum is wrong');
+  const { checkpoint, end } = readFields(file);
+  await restore(piecesOf(file, end, pause));
+  return checkpoint;
+}
+
+/** Their length is not stored, so it tries ever longer starts of the file. */
+function readFields(file: DiskFile): { readonly checkpoint: Checkpoint; readonly end: number } {
+  for (let length = PIECE_BYTES; ; length *= 4) {
+    const reader = new ByteReader(readOrZeros(file, 0, new Uint8Array(Math.min(length, file.size))), CHECKSUM_BYTES);
+    const version = reader.u8();
+    const fields = VERSIONS[version - 1];
+    if (fields === undefined) throw unsupportedVersion('the checkpoint of a group', VERSIONS.length)(version);
+    try {
+      return { checkpoint: fields.read(reader), end: reader.offset };
+    } catch (error) {
+      if (!(error instanceof MalformedBytes) || length >= file.size) throw error;
+    }
+  }
+}
+
+async function* piecesOf(file: DiskFile, start: number, pause: () => Promise<void>): AsyncGenerator<Uint8Array, void> {
+  for (let at = start; at < file.size; at += PIECE_BYTES) {
+    if (at > start) await pause();
+    yield readOrZeros(file, at, new Uint8Array(Math.min(PIECE_BYTES, file.size - at)));
+  }
 }
 
 /** Replaces the last one atomically, once the files that it relies on are durable. */
 export async function writeCheckpoint(
-  disk: TenantDisk,
-  folder: string,
+  { disk, folder, pause }: CheckpointFolder,
   checkpoint: Checkpoint,
+  store: AsyncIterable<Uint8Array>,
   unsynced: readonly string[],
 ): Promise<void> {
   const next = `${folder}/checkpoint.next`;
-  const writer = new ByteWriter(checkpoint.store.length + checkpoint.record.length + 1_024);
-  writer.u32(0);
-  CHECKPOINT.write(writer, checkpoint);
-  writer.patchU32(0, crc32c(writer.view(), 0, CHECKSUM_BYTES));
+  const isFirstVersion = [...checkpoint.totals.keys()].every((name) => name === DEFAULT_MACHINE);
+  const writer = new ByteWriter(checkpoint.record.length + 1_024);
+  writer.u8(isFirstVersion ? 1 : 2);
+  VERSIONS[isFirstVersion ? 0 : 1].write(writer, checkpoint);
   {
     using file = disk.create(next);
     file.resize(0);
-    file.write(0, writer.view());
+    let [position, checksum] = [CHECKSUM_BYTES, 0];
+    const flush = (): void => {
+      file.write(position, writer.view());
+      [position, checksum] = [position + writer.length, crc32c(writer.view(), checksum)];
+      writer.truncate(0);
+    };
+    for await (const chunk of store) {
+      writer.raw(chunk);
+      if (writer.length < PIECE_BYTES) continue;
+      flush();
+      await pause();
+    }
+    flush();
+    file.write(0, encode(u32, checksum));
   }
   // The folder has the names of the folders in it.
   await disk.sync([...unsynced, next, folder]);
   disk.rename(next, `${folder}/checkpoint`);
   await disk.sync([folder]);
+}
+
+function damaged(path: string, reason: string): FlotillaError<'StorageCorrupt'> {
+  return new FlotillaError('StorageCorrupt', {
+    message: `${path} is damaged: ${reason}`,
+    details: { path, offset: 0, reason },
+  });
 }

@@ -1,45 +1,59 @@
 import { invariant } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
 import {
-  decodeRecord,
+  databaseOf,
   encodeRecord,
-  RECORDS_PREFIX,
+  keyAfterTenant,
+  recordIn,
+  recordsPrefixOf,
   storedKeyOfTenant,
   tenantOfStoredKey,
   type TenantRecord,
 } from '../format/tenant-record.js';
 
-/** Sums over the records of a group. A checkpoint has them, so that a start need not read each record. */
-export interface Totals {
+/** Sums over the records of one database in a group. */
+export interface DatabaseTotals {
   readonly pages: number;
   /** The number of tenants, by their number of migrations. */
   readonly byMigrations: ReadonlyMap<number, number>;
 }
 
-export const NO_TENANTS: Totals = { pages: 0, byMigrations: new Map() };
+/** By database, for those that have tenants. A checkpoint has them, so that a start need not read each record. */
+export type Totals = ReadonlyMap<string, DatabaseTotals>;
 
-/** The records of a group's tenants. They lie in its store, and so outside the heap. */
-export class Directory implements Totals {
+export const NO_TENANTS: Totals = new Map();
+
+interface Counts {
   pages: number;
   readonly byMigrations: Map<number, number>;
-  readonly #keys: KvStateMachine;
   /** The number of tenants, by their schema. Undefined until it is needed, since a checkpoint does not have it. */
-  #bySchema: Map<number, number> | undefined;
-  /** A call looks its tenant up several times in a row. Only `set` changes a record. */
-  #last: { readonly key: string; readonly record: TenantRecord | undefined } | undefined;
+  bySchema?: Map<number, number>;
+}
 
-  constructor(keys: KvStateMachine, { pages, byMigrations }: Totals) {
+type Listed = readonly [key: string, record: TenantRecord];
+
+/** The records of a group's tenants. They lie in its store among other keys, and so outside the heap. */
+export class Directory {
+  readonly #keys: KvStateMachine;
+  readonly #counts: Map<string, Counts>;
+  /** A call looks its tenant up several times in a row. */
+  #last: { readonly key: string; readonly revision: number; readonly record: TenantRecord | undefined } | undefined;
+
+  constructor(keys: KvStateMachine, totals: Totals) {
     this.#keys = keys;
-    this.pages = pages;
-    this.byMigrations = new Map(byMigrations);
+    this.#counts = copyOf(totals);
   }
 
   get(key: string): TenantRecord | undefined {
-    if (this.#last?.key !== key) {
-      const stored = this.#keys.store.latest(storedKeyOfTenant(key));
-      this.#last = { key, record: stored && decodeRecord(stored.value) };
-    }
+    const { store } = this.#keys;
+    if (this.#last?.key !== key || this.#last.revision !== store.revision)
+      this.#last = { key, revision: store.revision, record: recordIn(store.latest(storedKeyOfTenant(key))?.value) };
     return this.#last.record;
+  }
+
+  /** Whether the key of a missing tenant has the instance of a typed machine. */
+  hasInstanceAt(key: string): boolean {
+    return this.get(key) === undefined && this.revisionOf(key) !== 0;
   }
 
   /** That of the store. */
@@ -52,29 +66,62 @@ export class Directory implements Totals {
     return this.#keys.store.latest(storedKeyOfTenant(key))?.mod ?? 0;
   }
 
+  /** The names of those that have tenants in this group. */
+  get databases(): string[] {
+    return [...this.#counts.keys()].sort();
+  }
+
+  get isEmpty(): boolean {
+    return this.#counts.size === 0;
+  }
+
+  /** Of all databases. */
+  get pages(): number {
+    return [...this.#counts.values()].reduce((sum, { pages }) => sum + pages, 0);
+  }
+
+  pagesOf(database: string): number {
+    return this.#counts.get(database)?.pages ?? 0;
+  }
+
+  /** A copy. */
+  totals(): Totals {
+    return copyOf(this.#counts);
+  }
+
   /** @param record Undefined removes the tenant */
   set(key: string, record: TenantRecord | undefined): void {
     const { store } = this.#keys;
-    const stored = storedKeyOfTenant(key);
-    const before = this.get(key);
-    this.#last = { key, record };
-    if (before !== undefined) this.count(before, -1);
+    const [database, stored, before] = [databaseOf(key), storedKeyOfTenant(key), this.get(key)];
+    this.include(database);
     if (record === undefined) store.delete(stored);
     else {
       store.put(stored, encodeRecord(record), 0);
-      this.count(record, 1);
+      this.#count(database, record, 1);
     }
-    store.commit();
+    if (before !== undefined) this.#count(database, before, -1);
+    this.#last = { key, revision: store.commit(), record };
   }
 
-  /** Adds a record to the totals, or takes it out. */
-  count({ pages, migrations, schema }: TenantRecord, sign: 1 | -1): void {
-    this.#bySchema?.set(schema, (this.#bySchema.get(schema) ?? 0) + sign);
-    this.pages += sign * pages;
-    const count = (this.byMigrations.get(migrations) ?? 0) + sign;
-    invariant(count >= 0 && this.pages >= 0, 'the totals of a group count each of its records');
-    if (count === 0) this.byMigrations.delete(migrations);
-    else this.byMigrations.set(migrations, count);
+  /**
+   * Counts the records of a database that has no totals: after a snapshot, or before its first tenant, since an import
+   * may have brought records without their files.
+   */
+  include(database: string): void {
+    if (!this.#counts.has(database)) for (const [, record] of this.allOf(database)) this.#count(database, record, 1);
+  }
+
+  #count(database: string, { pages, migrations, schema }: TenantRecord, sign: 1 | -1): void {
+    const counts: Counts = this.#counts.get(database) ?? { pages: 0, byMigrations: new Map() };
+    const { byMigrations, bySchema } = counts;
+    bySchema?.set(schema, (bySchema.get(schema) ?? 0) + sign);
+    counts.pages += sign * pages;
+    const count = (byMigrations.get(migrations) ?? 0) + sign;
+    invariant(count >= 0 && counts.pages >= 0, 'the totals of a group count each of its records');
+    if (count === 0) byMigrations.delete(migrations);
+    else byMigrations.set(migrations, count);
+    if (byMigrations.size === 0) this.#counts.delete(database);
+    else this.#counts.set(database, counts);
   }
 
   /** The size of the tenants that have changed after a revision of the store. */
@@ -85,31 +132,50 @@ export class Directory implements Totals {
     return sum;
   }
 
-  /** How many tenants have fewer migrations than this. */
-  countBelow(migrations: number): number {
-    return [...this.byMigrations].reduce((sum, [has, count]) => sum + (has < migrations ? count : 0), 0);
+  /** How many tenants of a database have fewer migrations than this. */
+  countBelow(database: string, migrations: number): number {
+    const { byMigrations = [] } = this.#counts.get(database) ?? {};
+    return [...byMigrations].reduce((sum, [has, count]) => sum + (has < migrations ? count : 0), 0);
   }
 
-  /** How many tenants have such a schema. The first call reads all records. */
-  countWhere(isCounted: (schema: number) => boolean): number {
-    if (this.#bySchema === undefined) {
-      this.#bySchema = new Map();
-      for (const [, { schema }] of this.all()) this.#bySchema.set(schema, (this.#bySchema.get(schema) ?? 0) + 1);
+  /** How many have such a schema. The first call reads all records. */
+  countWhere(database: string, isCounted: (schema: number) => boolean): number {
+    const counts = this.#counts.get(database);
+    if (counts === undefined) return 0;
+    if (counts.bySchema === undefined) {
+      const bySchema = (counts.bySchema = new Map<number, number>());
+      for (const [, { schema }] of this.allOf(database)) bySchema.set(schema, (bySchema.get(schema) ?? 0) + 1);
     }
-    return [...this.#bySchema].reduce((sum, [schema, count]) => sum + (isCounted(schema) ? count : 0), 0);
+    return [...counts.bySchema].reduce((sum, [schema, count]) => sum + (isCounted(schema) ? count : 0), 0);
   }
 
-  /** All tenants, in the order of the store. It may be used across turns, and then sees later changes. */
-  *all(): Generator<readonly [key: string, record: TenantRecord], void, undefined> {
-    for (let next = this.#firstFrom(RECORDS_PREFIX); next !== undefined; next = this.#firstFrom(`${next[0]}\0`))
-      yield [tenantOfStoredKey(next[0]), next[1]];
+  /** The tenants of all databases. It may be used across turns, and then sees later changes. */
+  *all(): Generator<Listed, void, undefined> {
+    for (const database of this.databases) yield* this.allOf(database);
   }
 
-  #firstFrom(low: string): readonly [stored: string, record: TenantRecord] | undefined {
-    for (const [stored, { newest }] of this.#keys.store.ascending(low, 'live')) {
-      if (!stored.startsWith(RECORDS_PREFIX)) break;
-      if (!newest.deleted) return [stored, decodeRecord(newest.value)];
+  /** The same for one database, in the order of the store. */
+  *allOf(database: string): Generator<Listed, void, undefined> {
+    const prefix = recordsPrefixOf(database);
+    for (
+      let next = this.#firstFrom(prefix);
+      next?.[0].startsWith(prefix);
+      next = this.#firstFrom(keyAfterTenant(next[0]))
+    ) {
+      const [key, record] = [tenantOfStoredKey(next[0]), recordIn(next[1])];
+      if (key !== undefined && record !== undefined) yield [key, record];
     }
+  }
+
+  #firstFrom(low: string): readonly [stored: string, value: Uint8Array] | undefined {
+    for (const [stored, { newest }] of this.#keys.store.ascending(low, 'live'))
+      if (!newest.deleted) return [stored, newest.value];
     return undefined;
   }
+}
+
+function copyOf(totals: Totals): Map<string, Counts> {
+  return new Map(
+    [...totals].map(([name, { pages, byMigrations }]) => [name, { pages, byMigrations: new Map(byMigrations) }]),
+  );
 }

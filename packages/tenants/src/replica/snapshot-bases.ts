@@ -2,7 +2,14 @@
 // for it, it asks up to which revision of the store that member has its files.
 import type { ClusterNode } from '@flotilla/cluster';
 import { varint } from '@flotilla/bytes/internal';
-import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import {
+  hasDatabases,
+  type MemberServices,
+  peersOf,
+  RequestId,
+  type RequestKind,
+  servicesOf,
+} from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 
@@ -23,8 +30,12 @@ export class SnapshotBases {
     (servicesOf(node) as MemberServices).serveRequests(ASK_BASE, async (group) => ownBase(group));
   }
 
-  mayUse(feature: 'packedPages' | 'partialSnapshots'): boolean {
+  mayUse(feature: 'packedPages' | 'partialSnapshots' | 'databases'): boolean {
     return this.#node?.mayUse(FeatureLevel[feature]) === true;
+  }
+
+  get hasDatabases(): boolean {
+    return this.#node !== undefined && hasDatabases(this.#node);
   }
 
   async of(peer: number, group: number): Promise<number> {

@@ -1,5 +1,6 @@
 import { malformedFrame } from '@flotilla/errors/internal';
 import type { KvStateMachine } from '@flotilla/kv';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { readPages } from '../files/read-pages.js';
 import { noteChecksums, ReceivedFile, writeChecksums } from '../files/received-file.js';
@@ -10,7 +11,7 @@ import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { FrameReader } from '../format/snapshot-frames.js';
 import { Directory, NO_TENANTS } from './directory.js';
-import { moveTenant, removeOthers, trustedVersionsOf } from './kept-files.js';
+import { moveTenant, removeOthers, trustedVersionsOf } from './partial-restore.js';
 import { stagedFolderOf } from './large-changes.js';
 import type { TenantReplica } from './tenant-replica.js';
 
@@ -36,6 +37,7 @@ export class SnapshotReceiver {
   readonly #folders = new Set<string>();
   #unsynced: string[] = [];
   #isPartial = false;
+  #databases: readonly string[] = [DEFAULT_MACHINE];
 
   constructor(disk: TenantDisk, before: TenantReplica) {
     this.#disk = disk;
@@ -58,6 +60,7 @@ export class SnapshotReceiver {
     await removeLeftovers(disk, this.#folder);
     try {
       const reader = await FrameReader.of(chunks);
+      if (reader.isPlainStore) this.#databases = [];
       const largeChanges = await this.#readFiles(reader);
       await disk.sync([...this.#unsynced, ...this.#folders, this.#incoming, stagedFolderOf(this.#folder)]);
       const trusted = this.#isPartial ? trustedVersionsOf(this.#before) : new Map<string, number>();
@@ -117,6 +120,7 @@ export class SnapshotReceiver {
     for (let frame = await reader.next(); ;) {
       if (frame.kind === 'end') return frame.largeChanges;
       if (frame.kind === 'partial') this.#isPartial = true;
+      else if (frame.kind === 'databases') this.#databases = frame.names;
       else if (frame.kind === 'tenant') await this.#readTenant(reader, frame.key);
       else if (frame.kind === 'staged') {
         // A change has the same bytes on all replicas, so this cannot harm one that this replica has.
@@ -145,8 +149,8 @@ export class SnapshotReceiver {
 
   #compareWith(directory: Directory, trusted: ReadonlyMap<string, number>): Omit<Received, 'largeChanges'> {
     const doubted = [];
+    for (const database of this.#databases) directory.include(database);
     for (const [key, record] of directory.all()) {
-      directory.count(record, 1);
       const shape = this.#shapes.get(key);
       const isRight =
         shape === undefined
@@ -160,7 +164,8 @@ export class SnapshotReceiver {
 
 /** Removes what a snapshot or a repair has left in the folder of a replica. */
 export async function removeLeftovers(disk: TenantDisk, folder: string): Promise<void> {
-  for (const name of ['incoming', 'outgoing', 'mending', 'copying']) await disk.removeFolder(`${folder}/${name}`);
+  for (const name of ['incoming', 'outgoing', 'mending', 'copying', 'kept'])
+    await disk.removeFolder(`${folder}/${name}`);
 }
 
 function misplaced(kind: string): Error {

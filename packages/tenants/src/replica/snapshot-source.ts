@@ -5,9 +5,9 @@ import { readPages } from '../files/read-pages.js';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { encodeFrames, type SnapshotFrame } from '../format/snapshot-frames.js';
-import { RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
-import type { LargeChanges } from './large-changes.js';
+import { encodeFrames, framesOfDatabases, type SnapshotFrame } from '../format/snapshot-frames.js';
+import { keyAfterTenant, recordsPrefixOf, tenantOfStoredKey } from '../format/tenant-record.js';
+import type { TenantReplica } from './tenant-replica.js';
 
 const PIECE_PAGES = 64;
 /** The keys that are looked up in one walk of the store. */
@@ -27,17 +27,19 @@ export interface Omissions {
 export function pinSnapshot(
   keys: KvStateMachine,
   files: TenantFiles,
-  large: LargeChanges,
+  { large, directory }: Pick<TenantReplica, 'large' | 'directory'>,
   { base, zeroRuns }: Omissions,
 ): PinnedSnapshot {
   const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
-  const contents = store.pinContents();
+  const [contents, { databases }] = [store.pinContents(), directory];
   function* frames(): Generator<SnapshotFrame, void, undefined> {
     if (base > 0) yield { kind: 'partial' };
+    yield* framesOfDatabases(databases);
     // A large change goes on writing its file after it has changed the record.
     const changing = new Set(largeChanges.map(({ key }) => key));
-    for (const { key, revision } of tenantsIn(contents))
-      if (revision > base || changing.has(key)) yield* framesOfTenant(files, key, zeroRuns ? 'packedPiece' : 'piece');
+    for (const database of databases)
+      for (const { key, revision } of tenantsIn(contents, recordsPrefixOf(database)))
+        if (revision > base || changing.has(key)) yield* framesOfTenant(files, key, zeroRuns ? 'packedPiece' : 'piece');
     for (const change of largeChanges) yield* framesOfChange(files.disk, large.pathOf(change), change);
     yield { kind: 'end', largeChanges };
   }
@@ -57,14 +59,20 @@ export function pinSnapshot(
  * With the revision of their last change, which may be after the snapshot's. It may also yield tenants that had been
  * removed before. A walk of the store does not outlast a turn.
  */
-function* tenantsIn({ index }: StoreContents): Generator<{ key: string; revision: number }, void, undefined> {
-  for (let from = RECORDS_PREFIX; ;) {
+function* tenantsIn(
+  { index }: StoreContents,
+  prefix: string,
+): Generator<{ key: string; revision: number }, void, undefined> {
+  for (let from = prefix; ;) {
     const stored: (readonly [key: string, revision: number])[] = [];
     for (const { key, mod } of index.newestFrom(from))
-      if (!key.startsWith(RECORDS_PREFIX) || stored.push([key, mod]) === KEYS_AT_ONCE) break;
+      if (!key.startsWith(prefix) || stored.push([key, mod]) === KEYS_AT_ONCE) break;
     if (stored.length === 0) return;
-    yield* stored.map(([key, revision]) => ({ key: tenantOfStoredKey(key), revision }));
-    from = `${stored.at(-1)?.[0]}\0`;
+    for (const [each, revision] of stored) {
+      const key = tenantOfStoredKey(each);
+      if (key !== undefined) yield { key, revision };
+      from = keyAfterTenant(each);
+    }
   }
 }
 

@@ -1,8 +1,8 @@
-import { concat } from '@flotilla/bytes';
-import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
+import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import type { Erasable, PartialSnapshots, RunningAhead } from '@flotilla/cluster/internal';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
+import type { Split } from '@flotilla/routing';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { TenantFiles } from '../files/tenant-files.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
@@ -17,34 +17,43 @@ import { TenantReplica } from './tenant-replica.js';
 
 /** The result of an entry that was applied has no bytes. */
 const [APPLIED, OUTDATED] = [new Uint8Array(0), Uint8Array.of(1)];
-/** An entry of a few bytes may write 1 MiB, or read cold pages. */
-const ENTRIES_PER_TURN = 32;
+
+/** What the state machines of one member share. */
+export interface FileHost {
+  readonly disk: TenantDisk;
+  /** Whether its folder was made for a cluster of tenants alone, which may have members of release 0.8. */
+  readonly isOfTenantsAlone: boolean;
+  /** Undefined for a member that does not run. */
+  readonly bases?: SnapshotBases;
+  /** Resolves once the member's folder says that its groups keep files. */
+  readonly markFolder: () => Promise<void>;
+  /** Lets other work run. */
+  readonly pause: () => Promise<void>;
+  /** Hears that a file, or all files in a folder, must no longer be kept open. */
+  readonly released: (path: string) => void;
+  /** Hears of each entry of a tenant. */
+  readonly changing: (key: string) => void;
+}
 
 /**
- * The state machine of a group with tenants: a file for each, which entries change byte by byte, and a small store for
- * their records and for idempotency keys. It knows nothing of SQLite. docs/internals/tenants.md has the rules that make
- * it safe in a crash.
+ * The state machine of a group that keeps files: its store, and a file for each tenant, which entries change byte by
+ * byte. It knows nothing of SQLite. docs/internals/tenants.md has the rules that make it safe in a crash.
  */
 export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   readonly erasable: Erasable = this;
   readonly runningAhead: RunningAhead = this;
-  readonly entriesPerTurn: number = ENTRIES_PER_TURN;
+  fileEntries = 0;
   readonly #keys: KvStateMachine;
-  readonly #disk: TenantDisk;
-  readonly #released: (path: string) => void;
-  readonly #bases: SnapshotBases | undefined;
+  readonly #host: FileHost;
   #replica: TenantReplica | undefined;
   /** That of the snapshot that is being pinned. */
   #base = 0;
   /** The files whose last checkpoint is still running, or has failed. It has taken the paths that need a sync. */
   readonly #withOpenCheckpoint = new WeakSet<TenantFiles>();
 
-  /** @param released Hears that a file, or all files in a folder, must no longer be kept open */
-  constructor(keys: KvStateMachine, disk: TenantDisk, released: (path: string) => void, bases?: SnapshotBases) {
-    this.#bases = bases;
+  constructor(keys: KvStateMachine, host: FileHost) {
     this.#keys = keys;
-    this.#disk = disk;
-    this.#released = released;
+    this.#host = host;
   }
 
   /** Undefined while it is closed. A snapshot brings a new one. */
@@ -77,7 +86,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   get partialSnapshots(): PartialSnapshots | undefined {
-    const bases = this.#bases;
+    const bases = this.#host.bases;
     if (bases?.mayUse('partialSnapshots') !== true) return undefined;
     return {
       baseOf: (peer) => bases.of(peer, this.#opened().group),
@@ -103,10 +112,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   /** Reads no tenant's file. They may be ahead of the checkpoint, and the log makes them right again. */
   async open({ group, folder }: { readonly group: number; readonly folder: string }): Promise<Uint8Array | undefined> {
-    const disk = this.#disk;
-    const checkpoint = readCheckpoint(disk, folder);
-    const { totals = NO_TENANTS, largeChanges = [], doubted = [], removedAt = 0, store } = checkpoint ?? {};
-    if (store !== undefined) await this.#keys.restore(oneChunk(store));
+    const { disk } = this.#host;
+    await this.#host.markFolder();
+    const checkpoint = await readCheckpoint({ ...this.#host, folder }, (store) => this.#keys.restore(store));
+    const { totals = NO_TENANTS, largeChanges = [], doubted = [], removedAt = 0 } = checkpoint ?? {};
     await removeLeftovers(disk, folder);
     this.#adopt({ group, folder, removedAt }, { directory: new Directory(this.#keys, totals), largeChanges, doubted });
     const replica = this.#opened();
@@ -119,9 +128,17 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     { directory, largeChanges, doubted }: Received,
   ): TenantFiles {
     this.#closeReplica();
-    const files = new TenantFiles(this.#disk, folder, doubted);
-    const large = new LargeChanges(this.#disk, folder, largeChanges);
-    this.#replica = new TenantReplica({ group, folder, removedAt, directory, files, large, released: this.#released });
+    const files = new TenantFiles(this.#host.disk, folder, doubted);
+    const large = new LargeChanges(this.#host.disk, folder, largeChanges);
+    this.#replica = new TenantReplica({
+      group,
+      folder,
+      removedAt,
+      directory,
+      files,
+      large,
+      released: this.#host.released,
+    });
     return files;
   }
 
@@ -132,17 +149,26 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   apply(commands: readonly Command[]): readonly Uint8Array[] {
     const replica = this.#opened();
     try {
-      return commands.map((command) => {
-        if (!isTenantEntry(command.data)) return this.#keys.apply([command])[0] as Uint8Array;
-        return replica.apply(decodeEntry(command.data), command.index) ? APPLIED : OUTDATED;
-      });
+      const results: Uint8Array[] = [];
+      let first = 0;
+      const applyKeysBefore = (end: number): void => {
+        if (first < end) results.push(...this.#keys.apply(commands.slice(first, end)));
+        first = end + 1;
+      };
+      for (const [at, { data, index }] of commands.entries()) {
+        if (!isTenantEntry(data)) continue;
+        applyKeysBefore(at);
+        const entry = decodeEntry(data);
+        this.fileEntries++;
+        this.#host.changing(entry.key);
+        results.push(replica.apply(entry, index) ? APPLIED : OUTDATED);
+      }
+      // An empty call tells the listeners of the store about the new records too.
+      return results.concat(this.#keys.apply(commands.slice(first)));
     } catch (error) {
       // A file may have half of a change.
       this.#closeReplica();
       throw error;
-    } finally {
-      // That tells the listeners of the store about the new records.
-      this.#keys.apply([]);
     }
   }
 
@@ -152,20 +178,16 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     invariant(isOpen, 'no checkpoint covers files that may have half of a change');
     invariant(!this.#withOpenCheckpoint.has(files), 'a checkpoint begins only after the last one has synced its files');
     this.#withOpenCheckpoint.add(files);
-    const totals = { pages: directory.pages, byMigrations: new Map(directory.byMigrations) };
-    const state = { totals, largeChanges: large.all, doubted: files.doubted, removedAt };
+    const state = { totals: directory.totals(), largeChanges: large.all, doubted: files.doubted, removedAt };
     const staged = large.takeForCheckpoint();
     const unsynced = [...files.takeUnsynced(), ...staged.unsynced];
     const pinned = this.#keys.snapshot();
     return async (record) => {
       try {
-        const chunks = [];
-        for await (const chunk of pinned.read()) chunks.push(chunk);
-        const store = concat(chunks);
-        await writeCheckpoint(this.#disk, folder, { ...state, record, store }, unsynced);
+        await writeCheckpoint({ ...this.#host, folder }, { ...state, record }, pinned.read(), unsynced);
         this.#withOpenCheckpoint.delete(files);
         replica.base = filesRevision;
-        for (const path of staged.removable()) this.#disk.remove(path);
+        for (const path of staged.removable()) this.#host.disk.remove(path);
       } catch (error) {
         throw asFinal(error, folder);
       } finally {
@@ -179,10 +201,12 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   snapshot(): PinnedSnapshot {
-    const { files, large } = this.#opened();
-    return pinSnapshot(this.#keys, files, large, {
+    const replica = this.#opened();
+    const isForOlderMembers = this.#host.isOfTenantsAlone && this.#host.bases?.mayUse('databases') !== true;
+    if (!this.#hasFiles && !isForOlderMembers) return this.#keys.snapshot();
+    return pinSnapshot(this.#keys, replica.files, replica, {
       base: this.#base,
-      zeroRuns: this.#bases?.mayUse('packedPages') === true,
+      zeroRuns: this.#host.bases?.mayUse('packedPages') === true,
     });
   }
 
@@ -192,11 +216,41 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     const address = {
       group: before.group,
       folder: before.folder,
-      removedAt: before.directory.pages > 0 ? 1 : before.removedAt,
+      removedAt: before.directory.isEmpty ? before.removedAt : 1,
     };
-    await new SnapshotReceiver(this.#disk, before).receive(chunks, this.#keys, (received) =>
+    await new SnapshotReceiver(this.#host.disk, before).receive(chunks, this.#keys, (received) =>
       this.#adopt(address, received),
     );
+  }
+
+  get refusesSplits(): boolean {
+    return this.#host.isOfTenantsAlone || this.#hasFiles || this.#host.bases?.hasDatabases === true;
+  }
+
+  get #hasFiles(): boolean {
+    return this.#replica !== undefined && (!this.#replica.directory.isEmpty || this.#replica.large.all.length > 0);
+  }
+
+  /** For the splits from before its cluster had databases. */
+  fork(split: Split): ForkedState {
+    invariant(!this.#hasFiles, 'no group is split after it has got its first tenant');
+    return this.#keys.fork(split);
+  }
+
+  prepareFork(split: Split): boolean {
+    return this.#keys.prepareFork(split);
+  }
+
+  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+    return this.#keys.vshardSizes();
+  }
+
+  keyspaceSizes(): Iterable<ReadonlyMap<number, number>> {
+    return this.#keys.keyspaceSizes();
+  }
+
+  get isShortOfMemory(): boolean {
+    return this.#keys.isShortOfMemory;
   }
 
   repaired(wallClockMs: number): void {
@@ -225,8 +279,4 @@ function asFinal(cause: unknown, path: string): unknown {
     details: { operation: 'checkpoint', path },
     cause,
   });
-}
-
-async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
-  yield bytes;
 }

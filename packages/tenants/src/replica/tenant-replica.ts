@@ -3,6 +3,7 @@ import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
 import type { Directory } from './directory.js';
+import { KeptFiles } from './kept-files.js';
 import type { LargeChanges } from './large-changes.js';
 
 /** A write to the file of a tenant. Only that of an ordinary change has a `base`. */
@@ -32,6 +33,7 @@ export class TenantReplica {
   readonly directory: Directory;
   readonly files: TenantFiles;
   readonly large: LargeChanges;
+  readonly kept: KeptFiles;
   /** See `Checkpoint`. */
   removedAt: number;
   /** False once it is closed or replaced. */
@@ -60,6 +62,7 @@ export class TenantReplica {
     this.directory = parts.directory;
     this.files = parts.files;
     this.large = parts.large;
+    this.kept = new KeptFiles(parts.files, parts.directory, parts.folder);
     this.#released = parts.released;
   }
 
@@ -68,7 +71,7 @@ export class TenantReplica {
     const { directory, large } = this;
     const unfinished = large.all.filter(({ key }) => large.isUnfinished(key));
     const before = unfinished.map(({ key }) => directory.revisionOf(key) - 1);
-    return directory.pages === 0 ? 0 : Math.max(0, Math.min(directory.revision, ...before));
+    return directory.isEmpty ? 0 : Math.max(0, Math.min(directory.revision, ...before));
   }
 
   /** Returns false if the entry was computed from another state, and has changed nothing. */
@@ -112,6 +115,7 @@ export class TenantReplica {
   #note({ key, base, record, keptPages }: Change, index: number): void {
     const hasItsPages = keptPages === 0 || keptPages === this.directory.get(key)?.pages;
     invariant(hasItsPages, 'a change keeps all pages of the content from which it was computed, or none');
+    this.kept.beforeChange(key);
     this.directory.set(key, record);
     // All pages will be written anew.
     if (keptPages === 0) this.files.trust(key);
@@ -134,12 +138,15 @@ export class TenantReplica {
   }
 
   #write(key: string, write: AppliedWrite): void {
+    if (this.kept.beforeWrite(key, write)) this.release(key);
     this.#tell(key, write);
     this.files.write(key, write);
   }
 
   #remove(key: string, index: number): void {
     this.large.end(key);
+    this.kept.beforeChange(key);
+    this.kept.beforeWrite(key, undefined);
     this.directory.set(key, undefined);
     this.files.remove(key);
     this.removedAt = index;

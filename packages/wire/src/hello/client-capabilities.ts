@@ -14,6 +14,8 @@ export const ClientCapability = {
   hasToken: 16,
   /** It reads where keyspaces have moved. */
   followsKeyspaces: 32,
+  /** Its backups have the tenants of named databases. */
+  backsUpDatabases: 64,
 } as const;
 
 export function hasCapability(hello: Uint8Array, name: keyof typeof ClientCapability): boolean {

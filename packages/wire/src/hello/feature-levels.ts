@@ -118,6 +118,8 @@ export const FeatureLevel = {
   packedPages: 9,
   /** The snapshot for a replica that is behind leaves out the tenants that it has. */
   partialSnapshots: 9,
+  /** Named databases share a cluster with keys and machines, and a backup keeps their files as of its moment. */
+  databases: 9,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

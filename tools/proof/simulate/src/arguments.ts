@@ -2,6 +2,7 @@ import type { SeedRange, Subject } from '@flotilla/simulator';
 import {
   backupSubject,
   bankSubject,
+  databaseSubject,
   deploySubject,
   diskSubject,
   kvSubject,
@@ -51,7 +52,17 @@ export function mode(text: string): 'safety' | 'liveness' {
 }
 
 /** What runs on the nodes. */
-export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'search' | 'backups' | 'disk' | 'tenants' | 'deploys';
+export type SubjectName =
+  | 'kv'
+  | 'machine'
+  | 'bank'
+  | 'shop'
+  | 'search'
+  | 'backups'
+  | 'disk'
+  | 'tenants'
+  | 'deploys'
+  | 'databases';
 
 const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
   kv: (): Subject => kvSubject,
@@ -63,6 +74,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   disk: diskSubject,
   tenants: tenantSubject,
   deploys: deploySubject,
+  databases: databaseSubject,
 };
 
 export function subjectName(text: string): SubjectName {

@@ -68,7 +68,7 @@ export interface ClusterNodeConfig {
   readonly founders?: number;
   /**
    * Data groups of a cluster that this node founds (default 8). Groups are numbered from 1; group 0 is the metadata
-   * group.
+   * group. With databases, the default is 16, and the number stays, since such a cluster does not split its groups.
    */
   readonly numGroups?: number;
   /** Voters of each data group of a cluster that this node founds (default 3). */

@@ -5,6 +5,7 @@ import { wrongCluster } from '../../host/errors.js';
 import { applyAccessChange } from './access-changes.js';
 import { applyCordon, applyGradualDeparture, withoutStaleMarks } from './node-marks.js';
 import { admitEmpty, applyChange, applyDeparture, applyPlacement } from './metadata-changes.js';
+import { withDatabases } from './databases-mark.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
@@ -52,6 +53,8 @@ function applied(state: MetadataState, entry: MetadataEntry, position: LogPositi
       return { state: applyAccessChange(state, entry.change), result: APPLIED };
     case 'backup':
       return { state: announced({ ...state, lastBackupMs: entry.wallClockMs }), result: APPLIED };
+    case 'databases':
+      return { state: announced(withDatabases(state, entry.nodes)), result: APPLIED };
     case 'departure':
       return { state: applyDeparture(state, entry), result: APPLIED };
     case 'gradual-departure':

@@ -27,6 +27,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     case 'access':
     case 'backup':
     case 'cordon':
+    case 'databases':
     case 'departure':
     case 'gradual-departure':
     case 'pause':

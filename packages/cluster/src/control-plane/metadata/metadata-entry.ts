@@ -140,13 +140,15 @@ export type MetadataEntry =
   | { readonly kind: 'access'; readonly change: AccessChange }
   /** A backup was completed at this time, in ms since 1970. Needs cluster level 6. */
   | { readonly kind: 'backup'; readonly wallClockMs: number }
+  /** Lets the cluster have databases. `nodes` are those that are known to keep files. Needs cluster level 9. */
+  | { readonly kind: 'databases'; readonly nodes: readonly number[] }
   /** Applies all changes, or none if one is refused. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
   /** Opaque bytes for the user's state machine in group 0. */
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
 /** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
-const VERSION = 8;
+const VERSION = 9;
 
 /**
  * A level is stored as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
@@ -185,6 +187,7 @@ const STORED_ENTRY = union('kind', {
   cordon: [20, { node: varint, reason: optional(CORDON_REASON), topologyVersion: varint }],
   'timed-cordon': [23, { node: varint, untilMs: varint, topologyVersion: varint }],
   pause: [24, { isPaused: flag }],
+  databases: [25, { nodes: IDS }],
 });
 
 const ENTRY: Codec<MetadataEntry> = {
@@ -217,6 +220,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf(entry: MetadataEntry): number {
+  if (entry.kind === 'databases') return 9;
   if (entry.kind === 'timed-cordon' || entry.kind === 'pause') return 8;
   if (entry.kind === 'gradual-departure' || entry.kind === 'cordon' || entry.kind === 'split-keyspaces') return 7;
   if (entry.kind === 'backup') return 6;

@@ -114,6 +114,8 @@ export interface MetadataState {
   readonly movesPaused: boolean;
   /** The node that should take the replicas of a draining node, by draining node. */
   readonly replacements: ReadonlyMap<number, number>;
+  /** Once it is set, all replicas of data groups keep files, and no group is split. It is never cleared. */
+  readonly hasDatabases: boolean;
 }
 
 /** The state before the first command. */
@@ -135,6 +137,7 @@ export const EMPTY_METADATA: MetadataState = {
   cordonEnds: new Map(),
   movesPaused: false,
   replacements: new Map(),
+  hasDatabases: false,
 };
 
 /**
@@ -157,7 +160,9 @@ const SIXTH_VERSION = 6;
  */
 const SEVENTH_VERSION = 7;
 /** Version 7, with `EIGHTH_FIELDS` before the access state. It is written only while one of them is in use. */
-const VERSION = 8;
+const EIGHTH_VERSION = 8;
+/** The same fields as version 8. The version itself says that the cluster has databases. */
+const VERSION = 9;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -206,7 +211,7 @@ const STATE: Codec<MetadataState> = {
     if (version >= FIFTH_VERSION) IDS_OF_NODES.write(writer, state.spiffeIds);
     if (version >= SIXTH_VERSION) writer.varint(state.lastBackupMs ?? 0);
     if (version >= SEVENTH_VERSION) SEVENTH_FIELDS.write(writer, state);
-    if (version >= VERSION) EIGHTH_FIELDS.write(writer, state);
+    if (version >= EIGHTH_VERSION) EIGHTH_FIELDS.write(writer, state);
     if (version >= FOURTH_VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
@@ -221,7 +226,8 @@ const STATE: Codec<MetadataState> = {
       ...(version >= FIFTH_VERSION && { spiffeIds: IDS_OF_NODES.read(reader) }),
       ...(version >= SIXTH_VERSION && lastBackupOf(reader.varint(), version)),
       ...(version >= SEVENTH_VERSION && SEVENTH_FIELDS.read(reader)),
-      ...(version >= VERSION && EIGHTH_FIELDS.read(reader)),
+      ...(version >= EIGHTH_VERSION && EIGHTH_FIELDS.read(reader)),
+      hasDatabases: version === VERSION,
       access: version >= FOURTH_VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
@@ -242,7 +248,8 @@ function lastBackupOf(timeMs: number, version: number): Pick<MetadataState, 'las
 
 function versionOf(state: MetadataState): number {
   const { level, splits, repairs, access, spiffeIds, lastBackupMs } = state;
-  if (state.cordonEnds.size > 0 || state.movesPaused) return VERSION;
+  if (state.hasDatabases) return VERSION;
+  if (state.cordonEnds.size > 0 || state.movesPaused) return EIGHTH_VERSION;
   if (state.cordons.size > 0 || state.replacements.size > 0) return SEVENTH_VERSION;
   if (lastBackupMs !== undefined) return SIXTH_VERSION;
   if (spiffeIds.size > 0 || hasRevokedIds(access)) return FIFTH_VERSION;

@@ -58,6 +58,7 @@ function end(state: MetadataState, split: PendingSplit): MetadataState {
 /** @throws {FlotillaError} InvalidArgument if the split is impossible, NotReady if it must wait */
 export function checkSplit(state: MetadataState, parent: number, { vshards, keyspaces }: Leaving): void {
   const target = targetOf(state, parent);
+  if (state.hasDatabases) throw invalidArgument('group', 'a cluster with databases does not split its groups');
   if (isSplitting(state, parent)) throw notReady(`group ${parent} is already being split`);
   if (keyspaces === undefined) checkVshards(state.routing, parent, vshards);
   else checkLevel(state, FeatureLevel.keyspaceSplits, 'a split between keyspaces');

@@ -22,7 +22,10 @@ import type { ResolvedNodeOptions } from './node-options.js';
 /** Options for `newDataPlane`. */
 export interface DataPlaneOptions
   extends
-    Pick<ResolvedNodeOptions, 'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
+    Pick<
+      ResolvedNodeOptions,
+      'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace' | 'needsFiles'
+    >,
     Pick<ControlPlaneOptions, 'runtime' | 'config' | 'view' | 'incarnation' | 'onEvent'> {
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;
@@ -59,10 +62,15 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups 
   return new HostedGroups({
     nodeId: peers.nodeId,
     runtime,
-    stateMachine: (group) =>
-      group === METADATA_GROUP
-        ? new MetadataStateMachine({ user: options.metadataStateMachine?.(), listener: (state) => view.offer(state) })
-        : options.stateMachine(group),
+    stateMachine(group) {
+      if (group === METADATA_GROUP)
+        return new MetadataStateMachine({
+          user: options.metadataStateMachine?.(),
+          listener: (state) => view.offer(state),
+        });
+      if (view.state.hasDatabases) options.needsFiles?.();
+      return options.stateMachine(group);
+    },
     timing: {
       electionTicks: config.electionTimeoutMs / config.tickMs,
       heartbeatTicks: config.heartbeatMs / config.tickMs,

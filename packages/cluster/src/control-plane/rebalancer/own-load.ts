@@ -148,7 +148,14 @@ export class OwnLoad {
     // Both halves of a split write their snapshots beside the old one.
     const isShortOfMemory =
       machine.isShortOfMemory === true || diskBytes > FILL.required * (this.#disk?.freeBytes ?? Infinity);
-    return { group, writes, reads: readsTotal, bytes, canFork: canFork(machine), isShortOfMemory };
+    return {
+      group,
+      writes,
+      reads: readsTotal,
+      bytes,
+      canFork: canFork(machine) && machine.runningAhead?.refusesSplits !== true,
+      isShortOfMemory,
+    };
   }
 
   #cpuShare(): number {

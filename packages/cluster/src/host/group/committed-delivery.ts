@@ -24,6 +24,8 @@ import { applyChecked } from './machine-checks.js';
 const NONE: readonly Message[] = [];
 /** Entries that a turn applies before it first reads the clock. */
 const FIRST_RUN_ENTRIES = 128;
+/** A turn ends after so many entries that write files. One of a few bytes may write 1 MiB, or read cold pages. */
+const FILE_ENTRIES = 32;
 
 /** The part of a group that the delivery uses. */
 interface DeliveredGroup {
@@ -119,12 +121,14 @@ export class CommittedDelivery {
    */
   deliver(isOver: () => boolean): void {
     const { id, raw, limits, machine } = this.#group;
-    const entriesMax = Math.min(limits.applyEntriesMax, machine.runningAhead?.entriesPerTurn ?? Infinity);
+    const [entriesMax, files] = [limits.applyEntriesMax, machine.runningAhead];
+    const [runMax, fileEntriesMax] =
+      files === undefined ? [Infinity, 0] : [FILE_ENTRIES, files.fileEntries + FILE_ENTRIES];
     let entries = 0;
     let bytes = 0;
     while (this.isDue && entries < entriesMax && bytes < limits.applyBytesMax) {
-      if (entries > 0 && isOver()) return;
-      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), entriesMax - entries);
+      if (entries > 0 && (isOver() || (files !== undefined && files.fileEntries >= fileEntriesMax))) return;
+      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), entriesMax - entries, runMax);
       const run = this.#queue.next(runEntries, limits.applyBytesMax - bytes);
       invariant(run !== undefined, () => `group ${id} has apply work without entries`);
       if (!this.#mayDeliver(run)) return;

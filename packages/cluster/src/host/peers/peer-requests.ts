@@ -81,9 +81,12 @@ export const RequestId = {
   TenantRelease: 115,
   TenantReleaseAccepted: 116,
   TenantSnapshotBase: 117,
+  KeepFiles: 118,
+  BackupKeepFiles: 119,
   EraseHistory: 120,
   EraseFiles: 121,
   EraseQuota: 122,
+  TenantKeptPages: 123,
 } as const;
 
 export interface RequestSender {

@@ -86,7 +86,8 @@ export class SessionStateMachine implements StateMachine {
   }
 
   async #open(inner: DiskMachine, replica: Parameters<DiskMachine['open']>[0]): Promise<Uint8Array | undefined> {
-    if (inner.fork !== undefined) throw new TypeError('a machine on disk cannot be split, so it must not have fork');
+    if (inner.fork !== undefined && inner.runningAhead === undefined)
+      throw new TypeError('a machine on disk cannot be split, so it must not have fork');
     const stored = await inner.open(replica);
     if (!isBytes(stored)) return stored;
     const { record, ...sessions } = await readCheckpoint(stored, this.#table.limits);

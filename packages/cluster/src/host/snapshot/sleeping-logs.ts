@@ -24,7 +24,8 @@ export class SleepingLogs {
 
   /** Call it after a group has applied entries. */
   applied(group: Group): void {
-    if (group.log.bytes < LONG_LOG_BYTES || this.#isStopped) return;
+    // Dropping the log costs a checkpoint, which writes the store whole.
+    if (group.log.bytes < Math.max(LONG_LOG_BYTES, (group.machine.bytes ?? 0) / 4) || this.#isStopped) return;
     this.#groups.add(group);
     this.#timer ??= this.#runtime.setTimer(CHECK_MS, () => this.#check());
   }

@@ -1,3 +1,4 @@
+import { invariant } from '@flotilla/errors';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
@@ -45,7 +46,7 @@ export class SnapshotTaker {
   /** The groups in `withoutEviction`. */
   readonly #kept = new Set<number>();
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
-  readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
+  readonly #allowances = new WeakMap<SnapshotMark, LogSize>();
 
   constructor(
     context: SnapshotContext,
@@ -81,31 +82,51 @@ export class SnapshotTaker {
     const entries = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
     const bytes = group.delivery.bytesSinceSnapshot;
     const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
-    if (isOnDisk(group.machine)) {
-      this.#pace.applied(group, this.#sender.isSending(group.id));
-      if (group.machine.runningAhead !== undefined) this.#sleeping.applied(group);
-      const { wantsCheckpoint = false, wantsShortLog = false } = group.machine.runningAhead ?? {};
-      const isWanted = wantsCheckpoint || (wantsShortLog && bytes >= SHORT_LOG_BYTES);
-      if (isDue || isWanted || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
-      return;
-    }
+    if (isOnDisk(group.machine)) return this.#checkpointIfDue(group, isDue || bytes >= CHECKPOINT_BYTES);
     if (!isDue) return;
     const snapshot = this.#files.newest.get(group.id);
     if (snapshot === undefined) return this.request(group);
-    const allowed = this.#allowanceAfter(snapshot);
-    if (entries >= allowed.entries || bytes >= allowed.bytes) return this.request(group);
-    this.#evictIfLong(group, policy);
-    this.#idle.postponed(group, snapshot.size);
+    this.#takeUnlessLarge(group, snapshot.size, this.#allowanceAfter(snapshot));
+  }
+
+  #checkpointIfDue(group: Group, isDue: boolean): void {
+    const { machine, log, delivery } = group;
+    this.#pace.applied(group, this.#sender.isSending(group.id));
+    if (machine.runningAhead !== undefined) this.#sleeping.applied(group);
+    const { wantsCheckpoint = false, wantsShortLog = false } = machine.runningAhead ?? {};
+    const storeBytes = machine.runningAhead === undefined ? 0 : (machine.bytes ?? 0);
+    const isShortLogFull = wantsShortLog && delivery.bytesSinceSnapshot >= Math.max(SHORT_LOG_BYTES, storeBytes / 16);
+    if (wantsCheckpoint || isShortLogFull || log.firstIndex() === 1) return this.request(group);
+    if (!isDue) return;
+    // A checkpoint writes the store beside the files whole, so a large store waits as it would for a snapshot.
+    if (storeBytes === 0 || log.snapshotMark === undefined) return this.request(group);
+    this.#takeUnlessLarge(group, storeBytes, this.#allowanceOnDisk(log.snapshotMark, storeBytes));
+  }
+
+  #takeUnlessLarge(group: Group, stateBytes: number, allowed: LogSize): void {
+    const entries = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
+    if (entries >= allowed.entries || group.delivery.bytesSinceSnapshot >= allowed.bytes) return this.request(group);
+    this.#evictIfLong(group, this.#policy);
+    this.#idle.postponed(group, stateBytes);
+  }
+
+  #allowanceOnDisk(checkpoint: SnapshotMark, storeBytes: number): LogSize {
+    const stores = (): number[] => [...this.#context.groups.set.all()].map(({ machine }) => machine.bytes ?? 0);
+    return this.#allowance(checkpoint, storeBytes, stores);
   }
 
   #allowanceAfter(snapshot: StoredSnapshot): LogSize {
-    const { newest } = this.#files;
-    let allowed = this.#allowances.get(snapshot);
+    return this.#allowance(snapshot, snapshot.size, () => [...this.#files.newest.values()].map(({ size }) => size));
+  }
+
+  /** @param allSizes Those of the states of all groups */
+  #allowance(last: SnapshotMark, stateBytes: number, allSizes: () => readonly number[]): LogSize {
+    let allowed = this.#allowances.get(last);
     if (allowed === undefined) {
       const { policy, nodeEntriesMax: entries, nodeBytesMax: bytes } = this.#context.options;
-      const allBytes = [...newest.values()].reduce((sum, { size }) => sum + size, 0);
-      allowed = logAllowance(policy.logPercent ?? 0, snapshot.size, allBytes, { entries, bytes });
-      this.#allowances.set(snapshot, allowed);
+      const allBytes = allSizes().reduce((sum, size) => sum + size, 0);
+      allowed = logAllowance(policy.logPercent ?? 0, stateBytes, allBytes, { entries, bytes });
+      this.#allowances.set(last, allowed);
     }
     return allowed;
   }
@@ -210,7 +231,8 @@ export class SnapshotTaker {
       const isFree = index <= Math.min(droppableIndex(group), needed, this.#sender.oldestSending(group.id));
       if (group.state !== 'running' || group.delivery.isInstalling || mark === undefined || !covers() || !isFree)
         return false;
-      await this.#compactLog(group, mark, Math.max(index, group.log.firstIndex() - 1));
+      // Entries that have only left the memory are still needed on the disk.
+      await this.#compactLog(group, mark, Math.max(index, Math.min(mark.index, group.log.firstIndex() - 1)));
       await this.#files.prune(group, mark.index);
       return true;
     });
@@ -307,6 +329,7 @@ export class SnapshotTaker {
 
   #compactLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {
     const { appends, loop } = this.#context;
+    invariant(cut <= mark.index, 'only entries that a snapshot covers leave the disk');
     group.log.compact(cut);
     appends.addSnapshotMark(group.id, mark, cut);
     const durable = appends.untilDurable();

@@ -118,7 +118,7 @@ export function canFork(machine: StateMachine): machine is SplittingMachine {
 export function cannotFork(): FlotillaError {
   return invalidArgument(
     'group',
-    'the group cannot be split: groups of tenants never are, and a state machine of your own needs fork() and a SessionStateMachine',
+    'the group cannot be split: a cluster with databases splits none, and a state machine of your own needs fork() and a SessionStateMachine',
   );
 }
 

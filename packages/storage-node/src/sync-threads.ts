@@ -2,7 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import type { Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { codeOf, storageError } from '@flotilla/storage-node/internal';
+import { codeOf, storageError } from './node-error.js';
 
 /** A disk takes several syncs at a time much faster than one after the other. */
 const THREADS = 3;

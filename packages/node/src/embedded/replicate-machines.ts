@@ -13,8 +13,11 @@ import {
 } from '@flotilla/errors/internal';
 import type { AnyMachine, Machines, MemberOfMachines, OpenTelemetry, TimerFailure } from '@flotilla/machine';
 import { effectNamesOf, machinesByName, memberOf, storesOfMachines } from '@flotilla/machine/internal';
-import type { ServeOptions } from '@flotilla/node';
-import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
+import { inOwnContext } from '../lifecycle/own-context.js';
+import { loadDatabases } from '../tenants/member-databases.js';
+import { tenantsOnMember } from '../tenants/tenants-on-member.js';
+import type { ServeOptions } from './embedded-server.js';
+import { embeddedServerOf, startEmbedded } from './start-embedded.js';
 
 /** The addresses of a member and its cluster, as a list. */
 interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
@@ -30,7 +33,7 @@ interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
 
 /** Options for `replicate` with a machine of `defineMachine`: those of `serve`, with `seeds` or a list of `members`. */
 export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & {
-  /** The result of `defineMachine`. */
+  /** The result of `defineMachine` or `defineDatabase`. */
   readonly machine: M;
   /** Called on the leader for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
@@ -41,7 +44,7 @@ export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & 
 /** Options for `replicate` with several machines. */
 export type MachinesOptions<All extends Machines> = (ServeOptions | MemberList) &
   Pick<MemberOptions<AnyMachine>, 'onTimerFailed' | 'openTelemetry'> & {
-    /** Results of `defineMachine`. The instances are stored under these names, so a name must stay. */
+    /** Results of `defineMachine` and `defineDatabase`. Their data is stored under these names, so a name must stay. */
     readonly machines: All;
   };
 
@@ -51,12 +54,13 @@ export type TypedOptions = (MemberOptions<AnyMachine> | MachinesOptions<Machines
   readonly machines?: Machines;
 };
 
-/** `replicate` for machines of `defineMachine`. */
-export async function replicateTyped(options: TypedOptions): Promise<MemberOfMachines<Machines>> {
+/** `replicate` for the results of `defineMachine` and `defineDatabase`. */
+export async function replicateMachines(options: TypedOptions): Promise<MemberOfMachines<Machines>> {
   const { machine, machines: named, onTimerFailed, openTelemetry, ...rest } = options;
   const machines = machinesByName({ machine, machines: named });
   checkOptions(options, { onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
+  const databases = await loadDatabases(machines, serveOptions);
   const hasEffects = effectNamesOf(machines.values()).length > 0;
   const opened = Promise.withResolvers<Pick<Parameters<typeof memberOf>[0], 'client'>>();
   const started = await startEmbedded(serveOptions, ({ calls }) => {
@@ -69,13 +73,17 @@ export async function replicateTyped(options: TypedOptions): Promise<MemberOfMac
       // An effect may call its own member, and must be able to finish while that stops.
       inOwnContext: hasEffects ? (run) => inOwnContext(() => calls.admitCallsOf(run)) : inOwnContext,
     });
-    return { groups, drain, openTelemetry, beforeHandOver: finishUpgrade };
+    return { groups, databases, drain, openTelemetry, beforeHandOver: finishUpgrade };
   });
   const { gateway } = started.open;
   opened.resolve(gateway);
+  const server = embeddedServerOf(started);
   return memberOf({
     machines,
-    server: embeddedServerOf(started),
+    server,
+    tenants: new Map(
+      [...(databases?.byName.keys() ?? [])].map((name) => [name, tenantsOnMember(name, started, server)]),
+    ),
     client: (call) => gateway.connected ?? gateway.client(call),
     gate: started.lifecycle.calls,
   });

@@ -1,0 +1,49 @@
+// The types of a database as a member has it. `@flotilla/node` implements them.
+import type { InstanceOptions, Tenants, TenantTypes } from '@flotilla/client';
+import type { AnyMachine } from './define-machine.js';
+
+/** Any result of `defineDatabase`. */
+export type AnyDatabase = AnyMachine & TenantTypes;
+
+/** The names of the databases among some machines. */
+export type DatabaseNames<All> = { [Name in keyof All]: All[Name] extends TenantTypes ? Name : never }[keyof All] &
+  string;
+
+/** Options for `copyTo`. The timeout is for each step. */
+export interface CopyToOptions extends InstanceOptions {
+  /** Default: the tenant without a key. */
+  readonly key?: string | undefined;
+}
+
+/** Options for `copyFrom`. */
+export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'> {
+  /** How many of the first migrations the file has, if neither Flotilla, Drizzle nor Prisma has noted that in it. */
+  readonly baseline?: number;
+  /** For a backup: the tenant to take from it (default: the one with the same key). */
+  readonly sourceKey?: string | undefined;
+}
+
+/** What a member does with the files of tenants. */
+export interface TenantCopies {
+  /**
+   * Writes a tenant to a new, ordinary file, as of one moment, while its commands go on. Rejects with InvalidArgument
+   * if the file exists, or the tenant does not.
+   */
+  copyTo(path: string, options?: CopyToOptions): Promise<void>;
+  /**
+   * Creates a tenant from a SQLite file or from a backup, or replaces it in one step. The migrations that it lacks run
+   * first.
+   */
+  copyFrom(path: string, options?: CopyFromOptions): Promise<void>;
+  /**
+   * Gives the free pages of a tenant back to the disks, and resolves to its size before and after. Its calls wait
+   * meanwhile. Rejects with InvalidArgument if it does not exist.
+   */
+  vacuum(
+    key?: string,
+    options?: Omit<InstanceOptions, 'consistency'>,
+  ): Promise<{ readonly bytesBefore: number; readonly bytes: number }>;
+}
+
+/** The tenants of a database, as a member has them. */
+export type TenantsOnMember<D> = D extends TenantTypes ? Tenants<D> & TenantCopies : never;

@@ -1,0 +1,140 @@
+// Once a cluster has databases, each replica must apply the entries of tenants, whatever its member's program has. So
+// the folder and the cluster decide whether a member keeps files. Otherwise no deploy of a database could be taken
+// back.
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
+import { storedClusterLevel } from '@flotilla/cluster/internal';
+import { invalidConfig } from '@flotilla/errors/internal';
+import type { Gateway } from '@flotilla/gateway';
+import type { KvGroups } from '@flotilla/kv';
+import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { Catalog } from '@flotilla/storage';
+import { nodeDisk, storageError, SyncThreads } from '@flotilla/storage-node/internal';
+import { type DatabaseOptions, type KeptTenants, keepTenants, type RunnerFactory } from '@flotilla/tenants/internal';
+import { foreignFolder, kindOfFolder, markFolder } from '../server/folder-kind.js';
+import type { MemberDatabases } from './member-databases.js';
+
+type RunningDatabase = DatabaseOptions & { readonly runner: ReturnType<RunnerFactory> };
+
+/** The files of tenants on one member, and the threads for them. It does nothing until the member needs it. */
+export class MemberFiles {
+  /** A folder for files on their way. Each start empties it. Hard links need it on the disk of the tenants. */
+  readonly scratch: string;
+  readonly databases: ReadonlyMap<string, RunningDatabase>;
+  /** Undefined while the member keeps no files. */
+  kept: KeptTenants | undefined;
+  readonly #hasFolder: boolean;
+  readonly #groups: KvGroups;
+  readonly #isOnlyDefault: boolean;
+  readonly #syncs = new SyncThreads();
+  readonly #gateway = Promise.withResolvers<Pick<Gateway, 'client'>>();
+  #catalog: Catalog | undefined;
+  #marking: Promise<void> | undefined;
+
+  /** @param dataFolder Empty if the program has given the storage */
+  constructor(dataFolder: string, groups: KvGroups, program: MemberDatabases | undefined) {
+    this.scratch = join(dataFolder, 'machines', 'scratch');
+    this.#hasFolder = dataFolder !== '';
+    this.#groups = groups;
+    this.#isOnlyDefault = program?.isOnlyDefault === true;
+    const all = [...(program?.byName ?? [])];
+    this.databases = new Map(
+      all.map(([name, { runnerOf, tenantBytesMax }], at) => {
+        const scratch = name === DEFAULT_MACHINE ? this.scratch : join(this.scratch, `database-${at}`);
+        return [name, { runner: runnerOf(scratch, 1 / all.length), scratch, tenantBytesMax }];
+      }),
+    );
+  }
+
+  /**
+   * Call it once the folder is locked, and dispose of its result after the node has stopped. Rejects with InvalidConfig
+   * if the folder does not fit the program.
+   */
+  async open(catalog: Catalog): Promise<Disposable> {
+    this.#catalog = catalog;
+    const kind = await this.#claim(catalog);
+    const stopping = { [Symbol.dispose]: () => this.#stop() };
+    if (kind === 'stores' && this.databases.size === 0) return stopping;
+    this.#emptyScratch();
+    try {
+      for (const { runner } of this.databases.values()) await runner.start();
+    } catch (error) {
+      this.#stop();
+      throw error;
+    }
+    this.#keep(kind === 'tenants');
+    return stopping;
+  }
+
+  /** A folder of stores gets its mark only when a group opens. It may turn out to be that of a single database. */
+  async #claim(catalog: Catalog): Promise<'stores' | 'tenants' | 'databases'> {
+    const found = await kindOfFolder(catalog);
+    if (found === 'bytes' || (found === 'tenants' && !this.databases.has(DEFAULT_MACHINE))) throw foreignFolder(found);
+    if (found === 'databases') this.#marking = Promise.resolve();
+    if (found === 'stores' && this.databases.size > 0) await checkUpgraded(catalog);
+    if (found !== undefined || this.databases.size === 0) return found ?? 'stores';
+    const kind = this.#isOnlyDefault ? 'tenants' : 'databases';
+    await markFolder(catalog, kind);
+    return kind;
+  }
+
+  /** For a group that opens while the cluster has databases. @throws {FlotillaError} InvalidConfig, StorageFailed */
+  readonly need = (): void => {
+    if (this.kept !== undefined) return;
+    if (!this.#hasFolder) throw invalidConfig('storage', 'this cluster has databases, whose files need a folder');
+    this.#emptyScratch();
+    this.#keep(false);
+  };
+
+  /** Call it once the node listens. */
+  opened(gateway: Pick<Gateway, 'client'>): void {
+    this.#gateway.resolve(gateway);
+  }
+
+  #keep(isOfTenantsAlone: boolean): void {
+    const client = async (wait: InstanceOptions): Promise<FlotillaClient> => (await this.#gateway.promise).client(wait);
+    // A start that finds its port taken is repeated.
+    this.kept ??= keepTenants(this.#groups, systemRuntime, {
+      disk: nodeDisk(this.scratch, this.#syncs.sync),
+      databases: this.databases,
+      isOfTenantsAlone,
+      markFolder: () => this.#mark(),
+      client,
+    });
+  }
+
+  #mark(): Promise<void> {
+    return (this.#marking ??= markFolder(this.#catalog as Catalog, 'databases').catch((error: unknown) => {
+      this.#marking = undefined;
+      throw error;
+    }));
+  }
+
+  #emptyScratch(): void {
+    try {
+      rmSync(this.scratch, { recursive: true, force: true });
+      for (const { scratch } of [this, ...this.databases.values()])
+        mkdirSync(scratch, { recursive: true, mode: 0o700 });
+    } catch (error) {
+      throw storageError('write', this.scratch, error);
+    }
+  }
+
+  #stop(): void {
+    for (const { runner } of this.databases.values()) runner.stop();
+    this.#syncs.stop();
+  }
+}
+
+/** No earlier release could open the folder afterwards, so the upgrade could not be taken back. */
+async function checkUpgraded(catalog: Catalog): Promise<void> {
+  const level = await storedClusterLevel(catalog);
+  if (level === undefined || level >= FeatureLevel.databases) return;
+  throw invalidConfig(
+    'machines',
+    `a cluster can get its first database only at level ${FeatureLevel.databases}, and this member has last seen ${level}. ` +
+      'Deploy this release of Flotilla without the database first. Nothing was changed',
+  );
+}

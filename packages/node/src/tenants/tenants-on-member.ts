@@ -1,0 +1,83 @@
+import { resolve } from 'node:path';
+import type { FlotillaClient, InstanceOptions, Tenants, TenantTypes } from '@flotilla/client';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
+import { invariant } from '@flotilla/errors';
+import {
+  check,
+  checkOptionNames,
+  checkOptions,
+  DURATION,
+  oneOf,
+  PATH,
+  type Rules,
+  SIGNAL,
+  TEXT,
+  WHOLE,
+} from '@flotilla/errors/internal';
+import type { TenantCopies } from '@flotilla/machine/internal';
+import { checkTenantKey, ownTenants, vacuumTenant } from '@flotilla/tenants/internal';
+import type { EmbeddedServer } from '../embedded/embedded-server.js';
+import { parsePath } from '../files/parse-path.js';
+import type { StartedNode } from '../server/start-node.js';
+import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
+
+/** How long a call that needs this member's migrations waits for their check by default (ms). */
+const READY_MS = 60_000;
+const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
+
+/** What `member.machine(name)` gives for a database. */
+export function tenantsOnMember(
+  name: string,
+  started: StartedNode,
+  server: EmbeddedServer,
+): Tenants<TenantTypes> & TenantCopies {
+  const [{ gateway, node, files }, gate] = [started.open, started.lifecycle.calls];
+  const [accepted, database] = [files.kept?.accepted, files.databases.get(name)];
+  invariant(accepted !== undefined && database !== undefined, 'a member with a database keeps files from its start');
+  let refusal: Error | undefined;
+  let isAccepted = false;
+  accepted.then(
+    () => (isAccepted = true),
+    (error: unknown) => (refusal = error as Error),
+  );
+  const client = (wait: InstanceOptions): FlotillaClient | Promise<FlotillaClient> =>
+    refusal === undefined ? (gateway.connected ?? gateway.client(wait)) : Promise.reject(refusal);
+  /** Only then do the leaders know this member's migrations. */
+  const untilAccepted = ({ signal, timeoutMs = READY_MS }: InstanceOptions = {}): Promise<void> =>
+    isAccepted ? accepted : server.ready({ timeoutMs, ...(signal && { signal }) });
+  const tenants = ownTenants({ name, code: database.runner.code, client, node: () => node.nodeId, gate });
+  return {
+    ...tenants,
+    async migrateAll(given) {
+      await untilAccepted(given);
+      return await tenants.migrateAll(given);
+    },
+    copyTo: (path, given = {}) =>
+      gate.run(async () => {
+        checkCopy(path, given, { consistency: oneOf('linearizable', 'stale', 'local') });
+        const { key, ...wait } = given;
+        const target = resolve(parsePath(path, 'path'));
+        await copyTenantToFile(callerPartsOf(await client(wait)), checkTenantKey(key, name), target, wait);
+      }),
+    vacuum: (key, wait = {}) =>
+      gate.run(async () => {
+        checkOptionNames(wait, Object.keys(WAIT_RULES));
+        checkOptions(wait, WAIT_RULES);
+        return await vacuumTenant(await client(wait), checkTenantKey(key, name), wait);
+      }),
+    copyFrom: (path, given = {}) =>
+      gate.run(async () => {
+        checkCopy(path, given, { baseline: WHOLE, sourceKey: TEXT });
+        const { key, baseline = 0, sourceKey, ...wait } = given;
+        await untilAccepted(wait);
+        const source = { path: resolve(parsePath(path, 'path')), baseline, sourceKey, scratch: files.scratch };
+        await copyFileToTenant(callerPartsOf(await client(wait)), checkTenantKey(key, name), source, wait);
+      }),
+  };
+}
+
+function checkCopy(path: string, options: object, rules: Rules): void {
+  check('path', path, PATH);
+  checkOptionNames(options, ['key', ...Object.keys(WAIT_RULES), ...Object.keys(rules)]);
+  checkOptions(options, { ...WAIT_RULES, ...rules });
+}

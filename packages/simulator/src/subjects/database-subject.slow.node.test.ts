@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { simulate, type SimulateOptions } from '../simulate.js';
+import { databaseSubject } from './database-subject.js';
+
+const PLAN: Omit<SimulateOptions, 'seeds'> = {
+  mode: 'safety',
+  nodes: 4,
+  faultsMs: 15_000,
+  config: { numGroups: 2, replicationFactor: 3, compaction: { entries: 20 } },
+  workload: { clients: 3, pauseMs: 100 },
+  minimiseRuns: 0,
+};
+
+test.for([1, 2, 3])(
+  'keys, locks, machines and two databases have backups of one moment, with seed %i',
+  async (seed) => {
+    const { violations } = await simulate({
+      ...PLAN,
+      subject: await databaseSubject(),
+      seeds: { from: seed, to: seed },
+    });
+    expect(violations.map(({ violation }) => violation)).toEqual([]);
+  },
+);

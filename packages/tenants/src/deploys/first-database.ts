@@ -1,0 +1,107 @@
+// A member that keeps no files would stop at the first entry of a tenant. So the calls of a database wait until group 0
+// has noted that all replicas keep files. Until then, a deploy can be taken back without a trace in the cluster.
+import { nothing } from '@flotilla/bytes/internal';
+import {
+  hasDatabases,
+  type MemberServices,
+  peersOf,
+  raiseLevelNow,
+  recordDatabases,
+  replicaHoldersOf,
+  RequestId,
+  type RequestKind,
+  servicesOf,
+} from '@flotilla/cluster/internal';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import type { TenantMember } from '../tenant-member.js';
+
+/** Only a member that keeps files knows it. It answers once its folder says so. */
+const KEEP_FILES: RequestKind<undefined, undefined> = {
+  id: RequestId.KeepFiles,
+  name: 'ask whether a member keeps files',
+  question: nothing,
+  answer: nothing,
+};
+const ASK_MS = 1_000;
+
+/** How a member came to keep files. */
+export interface FileKeeping {
+  /** Whether its program has a database. */
+  readonly hasCode: boolean;
+  /** See `FileHost`. */
+  readonly isOfTenantsAlone: boolean;
+  /** Resolves once any program may open the member's folder, and keeps files then. Idempotent. */
+  readonly markFolder: () => Promise<void>;
+}
+
+/** Brings a cluster to the point at which it can have tenants. */
+export class FirstDatabase {
+  readonly #member: TenantMember;
+  readonly #keeping: FileKeeping;
+  #obstacle = 'the members have not said yet whether they keep files';
+  #isAsking = false;
+
+  constructor(member: TenantMember, keeping: FileKeeping) {
+    this.#member = member;
+    this.#keeping = keeping;
+    (servicesOf(member.node) as MemberServices).serveRequests(KEEP_FILES, async () => {
+      await keeping.markFolder();
+      return undefined;
+    });
+  }
+
+  /** Why a database can have no tenants yet; undefined if it can. */
+  obstacleFor(database: string): string | undefined {
+    const { node } = this.#member;
+    if (hasDatabases(node)) return undefined;
+    if (node.mayUse(FeatureLevel.databases)) return this.#hasFiles ? undefined : this.#obstacle;
+    const level =
+      this.#keeping.isOfTenantsAlone && database === DEFAULT_MACHINE ? FeatureLevel.tenants : FeatureLevel.databases;
+    return node.mayUse(level)
+      ? undefined
+      : `this database needs cluster level ${level}, which a cluster reaches once all its members run this release`;
+  }
+
+  /** @throws {FlotillaError} NotReady */
+  check(database: string): void {
+    const obstacle = this.obstacleFor(database);
+    if (obstacle !== undefined) throw notReady(obstacle);
+  }
+
+  /** A tenant shows that all members keep files, as in a cluster of release 0.8, or in a restored one. */
+  get #hasFiles(): boolean {
+    return this.#member.replicas.all().some(({ directory }) => !directory.isEmpty);
+  }
+
+  /** Call it periodically. Never rejects. @param needsNames Whether the program has more than the database `default` */
+  async advance(needsNames: boolean): Promise<void> {
+    const [{ node }, { hasCode, isOfTenantsAlone, markFolder }] = [this.#member, this.#keeping];
+    if (hasDatabases(node)) return await markFolder().catch(() => undefined);
+    if (this.#isAsking || !(hasCode || this.#hasFiles)) return;
+    // A new cluster would otherwise wait for its absent seeds.
+    const level = isOfTenantsAlone && !needsNames ? FeatureLevel.tenants : FeatureLevel.databases;
+    if (!node.mayUse(level)) raiseLevelNow(node, level);
+    if (!node.mayUse(FeatureLevel.databases)) return;
+    this.#isAsking = true;
+    try {
+      await this.#record();
+    } catch (error) {
+      this.#obstacle = toFlotillaError(error).message;
+    }
+    this.#isAsking = false;
+  }
+
+  async #record(): Promise<void> {
+    const { node, signal } = this.#member;
+    const [holders, peers] = [replicaHoldersOf(node), peersOf(node)];
+    const ask = async (member: number): Promise<unknown> =>
+      member === node.nodeId
+        ? this.#keeping.markFolder()
+        : peers?.call(member, KEEP_FILES, undefined, { timeoutMs: ASK_MS });
+    const answers = this.#hasFiles ? [] : await Promise.allSettled(holders.map(ask));
+    const missing = holders.filter((_, at) => answers[at]?.status === 'rejected');
+    if (missing.length === 0) return await recordDatabases(node, holders, { signal });
+    this.#obstacle = `the first database of a cluster waits until all members with replicas run it. Members that lack it, or are down: ${missing.join(', ')}`;
+  }
+}

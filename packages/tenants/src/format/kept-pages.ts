@@ -1,0 +1,36 @@
+// How a backup asks for a version of a tenant's file. No member remembers the copy, so any replica can serve any part.
+import { type Codec, list, rest, struct, union, varint } from '@flotilla/bytes/internal';
+import { QUALIFIED_KEY } from '@flotilla/protocol/internal';
+
+/** The name of the order. */
+export const READ_KEPT_PAGES = 'backup';
+
+export interface PagesQuestion {
+  readonly key: string;
+  readonly version: number;
+  /** The first one, from 1. */
+  readonly page: number;
+  /** The members whose pages did not match the record. */
+  readonly passedOver: readonly number[];
+}
+
+export type PagesAnswer =
+  /** There are none while a large change of the tenant is being finished. */
+  | { readonly kind: 'pages'; readonly node: number; readonly bytes: Uint8Array }
+  /** No replica that answers has that version. */
+  | { readonly kind: 'lost' }
+  /** All replicas that answer were passed over. */
+  | { readonly kind: 'damaged' };
+
+export const PAGES_QUESTION: Codec<PagesQuestion> = struct<PagesQuestion>({
+  key: QUALIFIED_KEY,
+  version: varint,
+  page: varint,
+  passedOver: list(varint),
+});
+
+export const PAGES_ANSWER: Codec<PagesAnswer> = union('pages for a backup', {
+  pages: [0, { node: varint, bytes: rest }],
+  lost: [1, {}],
+  damaged: [2, {}],
+});

@@ -1,0 +1,148 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import { damageEvent, hasDatabases, type MemberServices, reportEvent, servicesOf } from '@flotilla/cluster/internal';
+import { addressOf } from '@flotilla/machine/internal';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { TenantDisk } from '@flotilla/storage/internal';
+import { PageSource } from './backup/page-source.js';
+import { DatabaseRequests } from './deploys/database-requests.js';
+import { FirstDatabase } from './deploys/first-database.js';
+import type { ClientSource } from './deploys/release-check.js';
+import { checkTenantKey, databaseOf } from './format/tenant-record.js';
+import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
+import { CopySource } from './healing/copy-source.js';
+import { COPY_TENANT } from './healing/file-replacement.js';
+import { Mending } from './healing/mending.js';
+import { scrubTenants } from './healing/scrubbing.js';
+import { ChangeProposer } from './leader/change-proposer.js';
+import { FollowedTenants } from './leader/followed-tenants.js';
+import { FreeSpace } from './leader/free-space.js';
+import { LeaderFitness } from './leader/leader-fitness.js';
+import type { Replicas } from './replica/replicas.js';
+import { type DatabaseOptions, ServedDatabase } from './served-database.js';
+import { groupOf, leads, type TenantMember } from './tenant-member.js';
+import { registerMetrics } from './tenant-report.js';
+
+/** What a member that keeps files is made of. */
+export interface TenantOptions {
+  readonly disk: TenantDisk;
+  /** Those of its program, by name. There may be none. */
+  readonly databases: ReadonlyMap<string, DatabaseOptions>;
+  /** See `FileHost`. */
+  readonly isOfTenantsAlone: boolean;
+  /** See `FileKeeping`. */
+  readonly markFolder: () => Promise<void>;
+  /** For the check of this member's releases. Without it, all members must have the same ones. */
+  readonly client?: ClientSource | undefined;
+}
+
+/** The pause between two rounds of upkeep. It is shorter during the first rounds, while calls must wait (ms). */
+const UPKEEP_MS = { usual: 1_000, starting: 100 };
+const STARTING_ROUNDS = 300;
+
+/** The running parts of a member that keeps files. It keeps its tenants in order until it is stopped. */
+export class MemberTenants {
+  readonly member: TenantMember;
+  readonly databases: ReadonlyMap<string, ServedDatabase>;
+  readonly first: FirstDatabase;
+  readonly mending: Mending;
+  readonly space: FreeSpace;
+  readonly clientCopies: ClientCopies;
+  readonly pages: PageSource;
+  readonly followed: FollowedTenants;
+  readonly #options: TenantOptions;
+  readonly #copies: CopySource;
+  readonly #fitness: LeaderFitness;
+  readonly #stopping = new AbortController();
+  readonly #unobserve: () => void;
+
+  constructor(node: ClusterNode, runtime: Runtime, replicas: Replicas, options: TenantOptions) {
+    this.#options = options;
+    const member = (this.member = { node, runtime, disk: options.disk, replicas, signal: this.#stopping.signal });
+    const mending = (this.mending = new Mending(member, (damage, failure) =>
+      reportEvent(node, damageEvent(damage, failure)),
+    ));
+    const space = (this.space = new FreeSpace(member));
+    const shared = {
+      mending,
+      space,
+      proposer: new ChangeProposer(member, space),
+      requests: new DatabaseRequests(node),
+    };
+    this.databases = new Map(
+      [...options.databases].map(([name, each]) => [name, new ServedDatabase(member, shared, name, each)]),
+    );
+    this.first = new FirstDatabase(member, { ...options, hasCode: this.databases.size > 0 });
+    this.#copies = new CopySource(runtime);
+    this.clientCopies = new ClientCopies(member, this.#copies, mending);
+    this.pages = new PageSource(member);
+    this.followed = new FollowedTenants(member, (request, batch) => {
+      const { machine, userKey } = addressOf(request.operation.key);
+      const address = { group: request.group, key: checkTenantKey(userKey, machine) };
+      return (this.databases.get(machine) as ServedDatabase).requests.runFollowed(request, address, batch);
+    });
+    this.#fitness = new LeaderFitness(member, space, [...this.databases.values()]);
+    this.#serveCopies();
+    replicas.bases.start(node, (group) => replicas.find(group)?.base ?? 0);
+    this.#unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
+    registerMetrics(this);
+    void this.#keepUp();
+    void scrubTenants(member, mending);
+  }
+
+  /** False for a member whose first database was taken back before its cluster had it. */
+  get isInUse(): boolean {
+    const { node, replicas } = this.member;
+    return this.databases.size > 0 || hasDatabases(node) || replicas.all().some(({ directory }) => !directory.isEmpty);
+  }
+
+  /** Resolves once all its databases have passed their checks. Rejects as `Deploys.start` does. */
+  async checkReleases(): Promise<void> {
+    await Promise.all([...this.databases.values()].map((database) => database.checkRelease(this.#options.client)));
+  }
+
+  stop(): void {
+    this.#unobserve();
+    this.followed.polls.stop();
+    this.#stopping.abort();
+  }
+
+  #serveCopies(): void {
+    const { node, replicas } = this.member;
+    const services = servicesOf(node) as MemberServices;
+    services.serveRequests(FORWARDED_COPY, (question) =>
+      this.clientCopies.answerHere(groupOf(node, question.key), question),
+    );
+    services.serveRequests(COPY_TENANT, async (question, _from, signal) => {
+      const group = groupOf(node, question.key);
+      await node.readIndex(group, { signal });
+      return this.#copies.answer(replicas.require(group), question);
+    });
+  }
+
+  /** Resolves when the member stops. */
+  async #keepUp(): Promise<void> {
+    const { runtime, signal } = this.member;
+    for (let round = 0; !signal.aborted; round++) {
+      const isWaiting = [...this.databases.keys()].some((name) => this.first.obstacleFor(name) !== undefined);
+      const pauseMs = isWaiting && round < STARTING_ROUNDS ? UPKEEP_MS.starting : UPKEEP_MS.usual;
+      // After a failure, the next round tries again.
+      await Promise.allSettled([this.#round(), delay(runtime, pauseMs, signal)]);
+    }
+  }
+
+  async #round(): Promise<void> {
+    const [{ node, replicas }, databases] = [this.member, [...this.databases.values()]];
+    void this.first.advance([...this.databases.keys()].some((name) => name !== DEFAULT_MACHINE));
+    this.followed.polls.tick();
+    for (const { group, large } of replicas.all())
+      for (const { key } of large.all)
+        if (leads(node, group)) this.databases.get(databaseOf(key))?.queues.tidy({ group, key });
+    for (const database of databases) database.keepUp();
+    this.#fitness.check();
+    this.mending.sweep();
+    this.#copies.forgetIdle();
+    await this.space.keepCurrent();
+    for (const { runs } of databases) runs.failedMigrations.save();
+  }
+}

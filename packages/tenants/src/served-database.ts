@@ -1,0 +1,86 @@
+import type { DatabaseRequests } from './deploys/database-requests.js';
+import { Deploys } from './deploys/deploys.js';
+import type { ClientSource, ReleaseState } from './deploys/release-check.js';
+import type { Mending } from './healing/mending.js';
+import type { ChangeProposer } from './leader/change-proposer.js';
+import type { FreeSpace } from './leader/free-space.js';
+import type { Running } from './leader/jobs.js';
+import { MemberCode } from './leader/member-code.js';
+import { MigrationWalks } from './leader/migration-walks.js';
+import { QueriesOnCopies } from './leader/queries-on-copies.js';
+import type { TenantRunner } from './leader/runner.js';
+import { TenantQueues } from './leader/tenant-queues.js';
+import { TenantRuns } from './leader/tenant-runs.js';
+import { Uploads } from './leader/uploads.js';
+import type { DatabaseMember, TenantMember } from './tenant-member.js';
+import { type RequestParts, TenantRequests } from './tenant-requests.js';
+
+/** What a member needs to run one database. */
+export interface DatabaseOptions {
+  readonly runner: TenantRunner;
+  /** A folder of its own for uploads, which is empty at the start. */
+  readonly scratch: string;
+  readonly tenantBytesMax: number;
+}
+
+/** What all databases of a member share. */
+export interface SharedParts {
+  readonly mending: Mending;
+  readonly space: FreeSpace;
+  readonly proposer: ChangeProposer;
+  readonly requests: DatabaseRequests;
+}
+
+/** The parts of a member that run one database. */
+export class ServedDatabase implements RequestParts {
+  readonly member: DatabaseMember;
+  readonly runner: TenantRunner;
+  readonly code: MemberCode;
+  readonly deploys: Deploys;
+  readonly runs: TenantRuns;
+  readonly queues: TenantQueues;
+  readonly onCopies: QueriesOnCopies;
+  readonly walks: MigrationWalks;
+  readonly uploads: Uploads;
+  readonly requests: TenantRequests;
+  #isAnnounced = false;
+
+  constructor(shared: TenantMember, parts: SharedParts, database: string, options: DatabaseOptions) {
+    const { runner, scratch, tenantBytesMax } = options;
+    const member = (this.member = { ...shared, database, runner, requests: parts.requests });
+    this.runner = runner;
+    this.code = new MemberCode(member, () => this.deploys.checkAccepted());
+    this.deploys = new Deploys(member, this.code, scratch);
+    this.runs = new TenantRuns(member, { ...parts, deploys: this.deploys }, tenantBytesMax);
+    this.queues = new TenantQueues(member, this.runs);
+    this.onCopies = new QueriesOnCopies(member, this.runs, this.queues);
+    this.walks = new MigrationWalks(member, this);
+    this.uploads = new Uploads(member, parts.space, scratch, tenantBytesMax);
+    this.requests = new TenantRequests(member, this);
+  }
+
+  /** Resolves and rejects as `Deploys.start` does. */
+  async checkRelease(client: ClientSource | undefined): Promise<void> {
+    await this.deploys.start(client);
+    this.#isAnnounced = true;
+  }
+
+  /** It counts as accepted only once the other members have heard of it. */
+  get releaseState(): ReleaseState {
+    const { state } = this.deploys;
+    return state.kind === 'accepted' && !this.#isAnnounced ? { kind: 'checking' } : state;
+  }
+
+  /** The batches that began before that time. */
+  runningSince(time: number): Running[] {
+    return [this.queues, this.onCopies].flatMap((each) => each.runningSince(time));
+  }
+
+  /** Call it once a second. */
+  keepUp(): void {
+    void this.deploys.refresh();
+    this.queues.shorten();
+    this.walks.forgetAbandoned();
+    this.uploads.forgetIdle();
+  }
+}

@@ -1,0 +1,64 @@
+import type { TenantTypes } from '@flotilla/client';
+import { invalidArgument } from '@flotilla/errors/internal';
+import {
+  databaseMachine,
+  isDatabase,
+  isMachine,
+  type MachinesByName,
+  machinesByName,
+} from '@flotilla/machine/internal';
+import type { Runtime } from '@flotilla/runtime';
+import { holdTimeFor } from '@flotilla/runtime/internal';
+import {
+  type DatabaseCode,
+  type LoadedDatabase,
+  loadEngine,
+  type TemporaryEngine,
+} from '@flotilla/sqlite-engine/internal/temporary';
+import { sourceOfDatabase } from '@flotilla/tenants/internal';
+
+/** The machines and databases for the nodes of a `LocalCluster`. */
+export interface LocalCode {
+  readonly machines: MachinesByName;
+  /** Those among them that are databases. */
+  readonly databases: ReadonlyMap<string, LoadedDatabase>;
+  /** Set once the cluster has had a database. Its nodes keep files from then on. */
+  readonly engine: TemporaryEngine | undefined;
+}
+
+interface CodeOptions {
+  readonly machine?: unknown;
+  readonly machines?: unknown;
+  readonly disk?: unknown;
+}
+
+/**
+ * Loads SQLite, and reads the migrations, if there is a database. Rejects with InvalidArgument or InvalidConfig.
+ *
+ * @param engine That of the cluster's earlier code
+ */
+export async function loadCode(options: CodeOptions, runtime: Runtime, engine?: TemporaryEngine): Promise<LocalCode> {
+  const machine = isModuleOfDatabase(options.machine) ? databaseMachine(options.machine, {}) : options.machine;
+  const machines = machinesByName({ machine, machines: options.machines });
+  const defined = [...machines].filter(([, each]) => isDatabase(each));
+  if (defined.length === 0) return { machines, databases: new Map(), engine };
+  if (options.disk !== undefined)
+    throw invalidArgument(
+      'disk',
+      'a cluster with a database keeps its files in temporary folders, and its logs in memory',
+    );
+  const loading = loadEngine().then(async (loaded): Promise<LocalCode> => {
+    const databases = new Map<string, LoadedDatabase>();
+    for (const [name, each] of defined)
+      databases.set(
+        name,
+        await loaded.loadDatabase(each as object as DatabaseCode, sourceOfDatabase(each)?.tenantBytesMax),
+      );
+    return { machines, databases, engine: loaded };
+  });
+  return await holdTimeFor(runtime, loading);
+}
+
+function isModuleOfDatabase(machine: unknown): machine is TenantTypes {
+  return typeof machine === 'object' && machine !== null && 'migrations' in machine && !isMachine(machine);
+}

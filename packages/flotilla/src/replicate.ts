@@ -1,6 +1,6 @@
+import type { Tenants, TenantTypes } from '@flotilla/client';
 import { record } from '@flotilla/errors/internal';
-import type { AnyMachine, Machines, Member, MemberOfMachines } from '@flotilla/machine';
-import type { AnyDatabase, TenantsOnMember } from '@flotilla/machine/internal';
+import type { AnyMachine, Machines, Member, MemberOfMachines, TenantCopies } from '@flotilla/machine';
 import type { GroupServer, ReplicateOptions } from '@flotilla/node';
 import {
   closingOnFailure,
@@ -26,9 +26,9 @@ type OptionsFor<M, All extends Machines> = unknown extends M
  * Runs a database without a name, which clients and tokens call `default`, and perhaps named machines beside it. A
  * program that began with `replicateSqlite` keeps its tenants this way.
  */
-export function replicate<D extends AnyDatabase, All extends Machines = Record<never, never>>(
+export function replicate<D extends AnyMachine & TenantTypes, All extends Machines = Record<never, never>>(
   options: MemberOptions<D> & { readonly machines?: All },
-): Promise<TenantsOnMember<D> & MemberOfMachines<All>>;
+): Promise<Tenants<D> & TenantCopies & MemberOfMachines<All>>;
 /**
  * Adds named machines to a program that began with one. That one stays in `machine`, and so keeps its instances.
  * Clients and tokens call it `default`.

@@ -6,7 +6,7 @@ import { createTokenKey, defineMachine, type FlotillaError, type Live, signToken
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
 
-const runs: string[] = [];
+let runs = 0;
 const code = {
   migrations: ['CREATE TABLE notes (text TEXT)'],
   commands: {
@@ -14,15 +14,12 @@ const code = {
   },
   queries: {
     texts(db: Database, start = '') {
-      runs.push('texts');
+      runs++;
       const rows = db.prepare<{ text: string }>('SELECT text FROM notes WHERE text LIKE ?').all(`${start}%`);
       if (rows.some(({ text }) => text === 'throw')) throw new RangeError('as asked');
       return rows.map(({ text }) => text);
     },
-    own: (db: Database) => (
-      runs.push('own'),
-      db.prepare('SELECT text FROM notes WHERE text = ?').all(db.caller ?? '').length
-    ),
+    own: (db: Database) => db.prepare('SELECT text FROM notes WHERE text = ?').all(db.caller ?? '').length,
     key: (db: Database) => db.key,
   },
   // A module may export its tables too.
@@ -146,33 +143,40 @@ test('a follower gets each result that differs: before a tenant exists, through 
     expect(all.at(-1)).toBe('RangeError');
   }));
 
-test('followers with equal arguments share a run, unless it reads its caller', () =>
+test('a followed query that reads its caller runs for each caller, and a token needs its grant', async () => {
+  // Tokens are checked with Web Crypto, for which virtual time does not wait.
+  await using cluster = await LocalCluster.start({ machines, nodes: 1, config: { numGroups: 1 } });
+  const { privateKey, publicKey } = await createTokenKey();
+  await cluster.client.admin.tokens.addKey(publicKey);
+  const grants = [{ machine: 'team', prefix: '', queries: ['texts', 'own'] }];
+  const connect = async (subject: string) =>
+    cluster.connect({ token: await signToken(privateKey, { subject, grants }) });
+  await using ada = await connect('ada');
+  await using adaAgain = await connect('ada');
+  await using bob = await connect('bob');
+  const seen = [ada, adaAgain, bob].flatMap((client) =>
+    (['texts', 'own'] as const).map((query) => seenOf(client.machine<typeof team>('team').follow('k', { query }))),
+  );
+  await cluster.until('the first results', () => seen.every(({ length }) => length === 1));
+  await cluster.machine('team').of('k').add('bob');
+  await cluster.until('the next results', () => seen.flat().length === 6 + 4);
+  expect(seen.map((each) => each.at(-1))).toEqual([['bob'], 0, ['bob'], 0, ['bob'], 1]);
+  await expect(
+    ada.machine<typeof user>('user').follow('k', { query: 'texts' })[Symbol.asyncIterator]().next(),
+  ).rejects.toMatchObject({ code: 'PermissionDenied' });
+});
+
+test('a change costs one run for all followers with equal arguments', () =>
   withCluster(async (cluster, wait) => {
-    const { privateKey, publicKey } = await createTokenKey();
-    await cluster.client.admin.tokens.addKey(publicKey);
-    const grants = [{ machine: 'team', prefix: '', queries: ['texts', 'own'] }];
-    const follow = async (subject: string) => {
-      const client = await cluster.connect({ token: await signToken(privateKey, { subject, grants }) });
-      const teams = client.machine<typeof team>('team');
-      return {
-        client,
-        seen: [seenOf(teams.follow('k', { query: 'texts' })), seenOf(teams.follow('k', { query: 'own' }))],
-      };
-    };
-    const followers = [await follow('ada'), await follow('ada'), await follow('bob')];
+    const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
+    const seen = clients.map((client, at) =>
+      seenOf(client.machine<typeof team>('team').follow('k', { query: 'texts', args: [at === 0 ? 'b' : 'a'] })),
+    );
     await wait(1_000);
-    runs.length = 0;
-    await Promise.all([cluster.machine('team').of('k').add('ada'), wait(1_000)]);
-    expect(runs.toSorted()).toEqual(['own', 'own', 'texts']);
-    expect(followers.map(({ seen }) => seen.map((each) => each.at(-1)))).toEqual([
-      [['ada'], 1],
-      [['ada'], 1],
-      [['ada'], 0],
-    ]);
-    const refused = seenOf(followers[0]!.client.machine<typeof user>('user').follow('k', { query: 'texts' }));
-    await wait(100);
-    expect(refused).toEqual(['PermissionDenied']);
-    for (const { client } of followers) await client.close();
+    runs = 0;
+    await Promise.all([cluster.machine('team').of('k').add('a1'), wait(1_000)]);
+    expect([runs, seen.map(({ length }) => length)]).toEqual([2, [1, 2, 2, 2]]);
+    for (const client of clients) await client.close();
   }));
 
 test.for([

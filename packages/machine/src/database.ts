@@ -1,14 +1,13 @@
 // A database is a machine whose instances are files. This package knows its name and the names of its functions, so
 // that members agree on who runs it. `@flotilla/tenants` runs its calls.
 import type { TenantTypes } from '@flotilla/client';
-import type { AnyDatabase } from './database-api.js';
-import { defineMachine } from './define-machine.js';
+import { type AnyMachine, defineMachine } from './define-machine.js';
 
 /** Marks the result of `defineDatabase`, also one from another copy of this package. */
 export const DATABASE: unique symbol = Symbol.for('flotilla.database');
 
 /** @param source What a member needs to run its SQL */
-export function databaseMachine(code: TenantTypes, source: object): AnyDatabase {
+export function databaseMachine(code: TenantTypes, source: object): AnyMachine & TenantTypes {
   const { migrations, commands, queries = {} } = code;
   return {
     ...defineMachine({ initial: () => ({}), commands: {} }),
@@ -16,7 +15,7 @@ export function databaseMachine(code: TenantTypes, source: object): AnyDatabase 
     commands,
     queries,
     [DATABASE]: source,
-  } as AnyDatabase;
+  } as AnyMachine & TenantTypes;
 }
 
 export function isDatabase(machine: object | undefined): boolean {

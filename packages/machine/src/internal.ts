@@ -18,14 +18,6 @@ export { AddedFields } from './instance/added-fields.js';
 
 // For databases.
 export { DATABASE, databaseMachine, isDatabase } from './database.js';
-export type {
-  AnyDatabase,
-  CopyFromOptions,
-  CopyToOptions,
-  DatabaseNames,
-  TenantCopies,
-  TenantsOnMember,
-} from './database-api.js';
 export { addressOf, type InstanceAddress } from './instance/instance-address.js';
 export type { Level3Handler } from './legacy/level-3-handler.js';
 export { digestOf } from './replica/followed-results.js';

@@ -1,9 +1,9 @@
-import type { CallOptions, FlotillaClient, InstanceOptions, Instances } from '@flotilla/client';
+import type { CallOptions, FlotillaClient, InstanceOptions, Instances, Tenants, TenantTypes } from '@flotilla/client';
 import type { CallGate } from '@flotilla/client/internal';
 import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import type { DatabaseNames, TenantsOnMember } from './database-api.js';
+import type { TenantCopies } from './tenant-copies.js';
 import type { AnyMachine } from './define-machine.js';
 import { instancesOf } from './instances.js';
 import { type MemberChanges, memberChangesOf } from './member-changes.js';
@@ -34,7 +34,9 @@ export interface Member<M extends AnyMachine> extends Instances<M>, MemberChange
 /** A member of a cluster that runs several machines. */
 export interface MemberOfMachines<All extends Machines> extends Omit<Member<AnyMachine>, keyof Instances<AnyMachine>> {
   /** The tenants of one of its databases. @throws {FlotillaError} InvalidArgument */
-  machine<Name extends DatabaseNames<All>>(name: Name): TenantsOnMember<All[Name]>;
+  machine<Name extends keyof All & string>(
+    name: Name & (All[Name] extends TenantTypes ? unknown : never),
+  ): Tenants<Extract<All[Name], TenantTypes>> & TenantCopies;
   /** The instances of one of them. @throws {FlotillaError} InvalidArgument */
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
 }

@@ -20,7 +20,7 @@ import {
   timedOut,
 } from '@flotilla/errors/internal';
 import type { AnyMachine, Instance, InstanceOptions, Instances, Machines, StateOf } from '@flotilla/machine';
-import { checkStandIns, type DatabaseNames, instancesOf, isDatabase } from '@flotilla/machine/internal';
+import { checkStandIns, instancesOf, isDatabase } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE, headKeyOf } from '@flotilla/protocol/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -141,7 +141,9 @@ export class LocalCluster<
    * @throws {FlotillaError} InvalidArgument
    */
   machine(): Instances<M>;
-  machine<Name extends DatabaseNames<All>>(name: Name): Tenants<Extract<All[Name], TenantTypes>>;
+  machine<Name extends keyof All & string>(
+    name: Name & (All[Name] extends TenantTypes ? unknown : never),
+  ): Tenants<Extract<All[Name], TenantTypes>>;
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
   machine(name: string = DEFAULT_MACHINE): unknown {
     const known = this.#instancesByName.get(name);

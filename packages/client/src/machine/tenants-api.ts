@@ -1,5 +1,4 @@
-import type { Live } from '../live/live-api.js';
-import type { FollowQueryOptions, Instances, QueryResult } from './instances-api.js';
+import type { Instances } from './instances-api.js';
 
 /** What a caller needs of the type of a module with the code of a database. Write `typeof module` for it. */
 export interface TenantTypes {
@@ -8,23 +7,12 @@ export interface TenantTypes {
   readonly queries?: object;
 }
 
-interface AsMachine<T extends TenantTypes> {
-  readonly initial: () => never;
-  readonly commands: T['commands'];
-  readonly queries: T extends { readonly queries: infer Queries extends object } ? Queries : Record<never, never>;
-}
-
-/** The tenants of a database, each with a SQLite file of its own. They are called as the instances of a machine are. */
-export interface Tenants<T extends TenantTypes> extends Pick<
-  Instances<AsMachine<T>>,
-  'of' | 'list' | 'remove' | 'migrateAll'
-> {
-  /**
-   * Yields the result of a query, and another whenever it differs. A token needs only the grant for that query. A slow
-   * reader skips results. It ends with what the query throws.
-   */
-  follow<Name extends keyof AsMachine<T>['queries'] & string>(
-    key: string | undefined,
-    options: FollowQueryOptions<AsMachine<T>, Name>,
-  ): Live<QueryResult<AsMachine<T>, Name>>;
-}
+/** The tenants of a database, each with a SQLite file. They are called as the instances of a machine are. */
+export type Tenants<T extends TenantTypes> = Pick<
+  Instances<{
+    readonly initial: () => never;
+    readonly commands: T['commands'];
+    readonly queries: T extends { readonly queries: infer Queries extends object } ? Queries : Record<never, never>;
+  }>,
+  'of' | 'follow' | 'list' | 'remove' | 'migrateAll'
+>;

@@ -14,7 +14,7 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
-import type { TenantCopies } from '@flotilla/machine/internal';
+import type { TenantCopies } from '@flotilla/machine';
 import { checkTenantKey, ownTenants, vacuumTenant } from '@flotilla/tenants/internal';
 import type { EmbeddedServer } from '../embedded/embedded-server.js';
 import { parsePath } from '../files/parse-path.js';

@@ -1,10 +1,9 @@
 import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
-import type { Machine, Member } from '@flotilla/machine';
-import type { TenantCopies } from '@flotilla/machine/internal';
+import type { Machine, Member, TenantCopies } from '@flotilla/machine';
 import type { ServeOptions } from '@flotilla/node';
 import type { SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
-export type { CopyFromOptions, CopyToOptions } from '@flotilla/machine/internal';
+export type { CopyFromOptions, CopyToOptions } from '@flotilla/machine';
 
 /** The argument of `defineDatabase`. */
 export interface DatabaseDefinition<Commands extends SqlFunctions, Queries extends SqlFunctions> extends Pick<

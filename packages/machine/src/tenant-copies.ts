@@ -1,13 +1,4 @@
-// The types of a database as a member has it. `@flotilla/node` implements them.
-import type { InstanceOptions, Tenants, TenantTypes } from '@flotilla/client';
-import type { AnyMachine } from './define-machine.js';
-
-/** Any result of `defineDatabase`. */
-export type AnyDatabase = AnyMachine & TenantTypes;
-
-/** The names of the databases among some machines. */
-export type DatabaseNames<All> = { [Name in keyof All]: All[Name] extends TenantTypes ? Name : never }[keyof All] &
-  string;
+import type { InstanceOptions } from '@flotilla/client';
 
 /** Options for `copyTo`. The timeout is for each step. */
 export interface CopyToOptions extends InstanceOptions {
@@ -44,6 +35,3 @@ export interface TenantCopies {
     options?: Omit<InstanceOptions, 'consistency'>,
   ): Promise<{ readonly bytesBefore: number; readonly bytes: number }>;
 }
-
-/** The tenants of a database, as a member has them. */
-export type TenantsOnMember<D> = D extends TenantTypes ? Tenants<D> & TenantCopies : never;

@@ -22,6 +22,7 @@ import { BACKUP } from './puts/backup-command.js';
 import { DATA } from './puts/data-command.js';
 import { ONE_GROUP, PUTS, TOGETHER } from './puts/puts-command.js';
 import { SQLITE } from './sqlite/sqlite-command.js';
+import { DATABASES } from './tenants/databases-command.js';
 import { DURABLE_OBJECTS } from './tenants/durable-objects-command.js';
 import { LARGE_TENANT } from './tenants/large-tenant-command.js';
 import { TENANTS } from './tenants/tenants-command.js';
@@ -59,6 +60,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   TENANTS,
   DURABLE_OBJECTS,
   LARGE_TENANT,
+  DATABASES,
   IDLE,
   CORE,
 ];

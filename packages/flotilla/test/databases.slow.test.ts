@@ -117,6 +117,15 @@ test('a cluster below level 9 refuses its first database, and its folder stays a
   expect((await (await stack.use(await serve(old)).client()).get('kept'))?.text()).toBe('yes');
 });
 
+test('below level 9, a cluster of tenants refuses keys and locks', async () => {
+  const { stack, optionsOf } = await scene(1);
+  const member = stack.use(await replicateSqlite({ ...code, ...optionsOf(0), maxClusterLevel: 8 }));
+  await member.of('a').add('one');
+  const client = await member.client();
+  await expect(client.put('key', 'value')).rejects.toMatchObject({ code: 'InvalidArgument' });
+  await expect(client.lock('lock')).rejects.toMatchObject({ code: 'InvalidArgument' });
+});
+
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {
   const { stack, optionsOf } = await scene(1);
   const first = stack.use(await replicateSqlite({ ...code, ...optionsOf(0) }));

@@ -172,7 +172,8 @@ test('a change costs one run for all followers with equal arguments', () =>
     const seen = clients.map((client, at) =>
       seenOf(client.machine<typeof team>('team').follow('k', { query: 'texts', args: [at === 0 ? 'b' : 'a'] })),
     );
-    await wait(1_000);
+    // By then the rebalancer has spread the leaders.
+    await wait(10_000);
     runs = 0;
     await Promise.all([cluster.machine('team').of('k').add('a1'), wait(1_000)]);
     expect([runs, seen.map(({ length }) => length)]).toEqual([2, [1, 2, 2, 2]]);

@@ -19,6 +19,5 @@ export { AddedFields } from './instance/added-fields.js';
 // For databases.
 export { DATABASE, databaseMachine, isDatabase } from './database.js';
 export { addressOf, type InstanceAddress } from './instance/instance-address.js';
-export type { Level3Handler } from './legacy/level-3-handler.js';
 export { digestOf } from './replica/followed-results.js';
 export { LongPolls, pauseAfter, type Poll, type Round } from './replica/long-polls.js';

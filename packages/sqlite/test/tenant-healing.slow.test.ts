@@ -123,7 +123,7 @@ test('a member that returns gets only the tenants that have changed, and none of
   const bytes = sockets.reduce((sum, { bytesRead, bytesWritten }) => sum + bytesRead + bytesWritten, 0);
   expect([bytes > 10_000, bytes < 200_000]).toEqual([true, true]);
   // It has made sure of the space for the files, and not only for the packed snapshot.
-  const [[, spaceBytes = 0] = []] = spaceChecks.mock.calls;
+  const [, spaceBytes] = spaceChecks.mock.calls[0]!;
   expect([spaceBytes > 640 * 1_024, spaceBytes < 2 ** 20]).toEqual([true, true]);
 });
 

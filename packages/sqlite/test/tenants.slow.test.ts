@@ -82,15 +82,12 @@ describe('calls', () => {
     expect(await statusesOf('d', 'SELECT 1', link, note)).toBe('frf 2');
   });
 
-  test('with one idempotency key are applied once, and keys and locks are refused', async () => {
+  test('with one idempotency key are applied once', async () => {
     const {
       members: [member],
-      client,
     } = await tenantCluster(1);
     const once = member!.of('a', { idempotencyKey: 'order 1' });
     expect([await once.add('x'), await once.add('x'), await once.count()]).toEqual([1, 1, 1]);
-    await expect(client.put('key', 'value')).rejects.toMatchObject(refused('InvalidArgument'));
-    await expect(client.lock('lock')).rejects.toMatchObject(refused('InvalidArgument'));
     expect(() => member!.of('é'.repeat(41))).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
   });
 

@@ -21,7 +21,6 @@ import { LeaderFitness } from './leader/leader-fitness.js';
 import type { Replicas } from './replica/replicas.js';
 import { type DatabaseOptions, ServedDatabase } from './served-database.js';
 import { groupOf, leads, type TenantMember } from './tenant-member.js';
-import { registerMetrics } from './tenant-report.js';
 
 /** What a member that keeps files is made of. */
 export interface TenantOptions {
@@ -85,7 +84,6 @@ export class MemberTenants {
     this.#serveCopies();
     replicas.bases.start(node, (group) => replicas.find(group)?.base ?? 0);
     this.#unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
-    registerMetrics(this);
     void this.#keepUp();
     void scrubTenants(member, mending);
   }

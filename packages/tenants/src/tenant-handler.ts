@@ -13,7 +13,7 @@ import {
   type QueryRequest,
   type RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
-import { addressOf, type InstanceAddress, type Level3Handler } from '@flotilla/machine/internal';
+import { addressOf, type InstanceAddress, type machineHandlerOf } from '@flotilla/machine/internal';
 import { keysInTenants, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
@@ -40,7 +40,9 @@ import { READ_ROWS } from './orders/tenant-rows.js';
 import { checkProtectedKeys } from './protected-keys.js';
 import type { Replicas } from './replica/replicas.js';
 import type { ServedDatabase } from './served-database.js';
-import { reportWithTenants } from './tenant-report.js';
+import { registerMetrics, reportWithTenants } from './tenant-report.js';
+
+type MachineHandler = ReturnType<typeof machineHandlerOf>;
 
 /** Takes the calls of a member that keeps files. It serves those of tenants, and passes on those of typed machines. */
 export class TenantHandler implements CallHandler {
@@ -48,10 +50,10 @@ export class TenantHandler implements CallHandler {
   started: MemberTenants | undefined;
   readonly #options: TenantOptions;
   readonly #replicas: Replicas;
-  readonly #machines: Level3Handler;
+  readonly #machines: MachineHandler;
   readonly #accepted = Promise.withResolvers<void>();
 
-  constructor(options: TenantOptions, replicas: Replicas, machines: Level3Handler) {
+  constructor(options: TenantOptions, replicas: Replicas, machines: MachineHandler) {
     this.#options = options;
     this.#replicas = replicas;
     this.#machines = machines;
@@ -66,6 +68,7 @@ export class TenantHandler implements CallHandler {
 
   start(node: ClusterNode, runtime: Runtime): () => void {
     const started = (this.started = new MemberTenants(node, runtime, this.#replicas, this.#options));
+    registerMetrics(started);
     this.#accepted.resolve(started.checkReleases());
     return () => started.stop();
   }

@@ -24,7 +24,7 @@ export const installPage = { emptyProject, fromTarball, fromGit, dev, tryInProje
  * The manual's small programs: { name, code, onNode, onDeno, output }. `onNode` and `onDeno` are commands that run it.
  */
 export const firstPrograms = namedFiles(programsPage).map(({ name, code }) => {
-  const block = commands(programsPage).find((one) => one.code.startsWith(`node ${name} `));
+  const block = commands(programsPage).find((one) => new RegExp(`^node (--\\S+ )*${name} `).test(one.code));
   const [onNode, onDeno] = block.code.split('# or: ').map((command) => command.trim());
   return { name, code, onNode, onDeno, output: block.output };
 });

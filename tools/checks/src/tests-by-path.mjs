@@ -22,13 +22,14 @@ export const TESTS_BY_PATH = [
   ['packages/{client/src/machine,machine-format}/**', ['examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
   [
-    'packages/{tenants,sqlite-engine,sqlite/src/tenants}/**',
+    'packages/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
     [
       'tools/proof/crash-points/**',
       'packages/sqlite/test/tenant*',
-      'packages/simulator/src/subjects/{tenant,deploy}-subject*',
+      'packages/simulator/src/subjects/{tenant,deploy,database}-subject*',
+      'packages/flotilla/test/databases*',
       'examples/notes/**',
-      ...library('tenants', 'tenant-threads', 'console-tenants'),
+      ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
     ],
   ],
   [

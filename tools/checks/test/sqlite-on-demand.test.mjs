@@ -30,7 +30,14 @@ test.for(["export * from 'flotilla/testing'", "export * from '@flotilla/simulato
   'a page with %s has no SQLite',
   async (contents) => {
     const stdin = { contents, resolveDir: root };
-    const { outputFiles } = await build({ stdin, platform: 'browser', format: 'esm', bundle: true, write: false });
+    const { outputFiles } = await build({
+      stdin,
+      platform: 'browser',
+      format: 'esm',
+      bundle: true,
+      write: false,
+      logLevel: 'error',
+    });
     expect(outputFiles[0].text.includes('PRAGMA wal_autocheckpoint')).toBe(false);
   },
 );

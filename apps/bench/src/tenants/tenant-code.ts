@@ -13,4 +13,12 @@ export const commands = {
   run: (db: Database, sql: string): void => db.exec(sql),
 };
 
-export const queries = { last: (db: Database): unknown => db.prepare(LAST_ROW).get() };
+export const queries = {
+  last: (db: Database): unknown => db.prepare(LAST_ROW).get(),
+  /** A list of 20 rows, which each insert changes. */
+  page: (db: Database, offset: number): number[] =>
+    db
+      .prepare<{ id: number }>('SELECT rowid AS id FROM rows ORDER BY rowid DESC LIMIT 20 OFFSET ?')
+      .all(offset)
+      .map(({ id }) => id),
+};

@@ -44,7 +44,10 @@ export class MomentParticipant {
     services.serveRequests(CHECK_GROUPS, (groups, _from, signal) => this.check(groups, signal));
     services.serveRequests(PAUSE_WRITES, (request, _from, signal) => this.pause(request, signal));
     services.serveRequests(CONFIRM_MOMENT, (part, _from, signal) => this.confirm(part, signal));
-    services.serveRequests(KEEP_FILES, async (part): Promise<undefined> => void this.keepEarly(part));
+    services.serveRequests(KEEP_FILES, async (part): Promise<undefined> => {
+      this.keepEarly(part);
+      return undefined;
+    });
     services.serveRequests(KEEP_MOMENT, async (part): Promise<undefined> => {
       this.keep(part);
     });

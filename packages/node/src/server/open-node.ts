@@ -138,6 +138,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     certificate: reloader?.status() ?? null,
     memory: memoryStatus(groups),
   });
+  // The published options of a node leave it out.
+  const forFiles = { needsFiles: files.need };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint } = stack.use(
     await startKvNode({
@@ -145,7 +147,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       transports,
       ...pinOption(config, identity),
       storage: withKnownSizes(storage, files),
-      ...{ needsFiles: files.need },
+      ...forFiles,
       runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),

@@ -26,8 +26,9 @@ export async function tenantSubject({ releaseFor, workload }: TenantSubjectOptio
     application: {
       isOnDisk: true,
       open(life) {
-        const machines = machinesByName({ machine: databaseMachine(releaseFor?.(life) ?? JOURNAL, {}) });
-        const process = new TenantProcess(life, engine, { machines, isChecked: releaseFor !== undefined });
+        const code = releaseFor?.(life) ?? JOURNAL;
+        const machines = machinesByName({ machine: databaseMachine(code, {}) });
+        const process = new TenantProcess(life, engine, { machines, code, isChecked: releaseFor !== undefined });
         processes.set(life.node, process);
         return process;
       },

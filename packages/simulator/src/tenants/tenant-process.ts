@@ -26,6 +26,8 @@ const SCRATCH = 'scratch';
 /** The release of a process. */
 interface ProcessRelease {
   readonly machines: MachinesByName;
+  /** What the database `default` was made of, if there is one. */
+  readonly code?: DatabaseCode;
   /** Whether the member compares its databases with those of the others. */
   readonly isChecked: boolean;
 }
@@ -58,9 +60,8 @@ export class TenantProcess implements ApplicationInstance {
     this.#disk = new FaultyTenantDisk(this.#files, disk);
   }
 
-  /** That of the database `default`. */
-  get code(): DatabaseCode {
-    return this.#release.machines.get(DEFAULT_MACHINE) as object as DatabaseCode;
+  get code(): DatabaseCode | undefined {
+    return this.#release.code;
   }
 
   async startNode(options: ClusterNodeOptions): Promise<ClusterNode> {

@@ -1,4 +1,4 @@
-import { deploySubject, tenantSubject } from '@flotilla/simulator/internal';
+import { databaseSubject, deploySubject, tenantSubject } from '@flotilla/simulator/internal';
 import type { Scenarios } from './scenario.js';
 
 export const TENANT_SCENARIOS: Scenarios = {
@@ -17,6 +17,14 @@ export const TENANT_SCENARIOS: Scenarios = {
         await run.wait(150);
       }
     },
+  },
+  // The subject's own client takes the backups, some of them slowly.
+  'databases-are-backed-up': {
+    subject: databaseSubject,
+    faultsMs: 8_000,
+    config: { numGroups: 2, compaction: { entries: 200 } },
+    workload: { clients: 3, pauseMs: 50 },
+    play: () => Promise.resolve(),
   },
   // The subject's own operator deploys the releases. No fault is needed.
   'tenants-get-releases': {

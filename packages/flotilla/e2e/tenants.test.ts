@@ -186,13 +186,15 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
   expect((await Promise.all(codes)).map(({ code }) => code)).toEqual([6, 6, 3, 3, 2]);
   await output('tenant remove large --yes');
   const made = JSON.parse(await output('backup saved.gz --json'));
-  expect(made).toMatchObject({ exactness: 'tenants', tenants: { count: 3, damaged: [] } });
+  expect(made).toMatchObject({ exactness: 'exact', tenants: { count: 3, damaged: [] } });
   expect(JSON.parse(await output('backup inspect saved.gz --json'))).toMatchObject({
     tenants: made.tenants,
     groups: made.groups,
   });
   await output('tenant copy-from large.db --yes');
   expect(await tenants.of().count()).toBe(5_000);
+  await output('tenant copy-from saved.gz --yes');
+  expect(await tenants.of().count()).toBe(1);
   await stop(0);
 
   await output('restore saved.gz --data-folder restored --replaces-cluster');
@@ -209,9 +211,9 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
   expect(await tenants.of('second').add('next')).toBe(5_001);
 });
 
-test('a command with an idempotency key that came during a backup does not run again after the restore', async () => {
+test('below level 9, a command with an idempotency key that came during a backup does not run again after the restore', async () => {
   const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
-  await start(0);
+  await start(0, { maxClusterLevel: 8 });
   const { client, tenants } = await connect();
   await Promise.all([
     tenants.of('large', PATIENT).fill(8_000),

@@ -112,18 +112,26 @@ test('a cluster below level 9 refuses its first database, and its folder stays a
   const old = { ...optionsOf(0), maxClusterLevel: 8 };
   const plain = stack.use(await serve(old));
   await (await plain.client()).put('kept', 'yes');
+  await until('the level has risen', () => plain.node.status().clusterLevel === 8);
   await plain.stop();
   await expect(start(0)).rejects.toMatchObject({ code: 'InvalidConfig' });
   expect((await (await stack.use(await serve(old)).client()).get('kept'))?.text()).toBe('yes');
 });
 
-test('below level 9, a cluster of tenants refuses keys and locks', async () => {
-  const { stack, optionsOf } = await scene(1);
+test('below level 9, a cluster of tenants refuses keys, locks and further machines', async () => {
+  const { stack, start, optionsOf } = await scene(2, 1);
   const member = stack.use(await replicateSqlite({ ...code, ...optionsOf(0), maxClusterLevel: 8 }));
   await member.of('a').add('one');
   const client = await member.client();
   await expect(client.put('key', 'value')).rejects.toMatchObject({ code: 'InvalidArgument' });
   await expect(client.lock('lock')).rejects.toMatchObject({ code: 'InvalidArgument' });
+
+  const more = { machine: defineDatabase(code), machines: { cart } };
+  const failed = Promise.withResolvers<unknown>();
+  await start(1, { ...more, existingCluster: true, onFailed: failed.resolve });
+  expect(await failed.promise).toMatchObject({ code: 'InvalidConfig' });
+  await member.stop();
+  await expect(start(0, more)).rejects.toMatchObject({ code: 'InvalidConfig' });
 });
 
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {

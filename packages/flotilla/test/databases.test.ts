@@ -26,7 +26,11 @@ const code = {
   notes: { name: 'notes' },
 };
 const [team, user] = [defineDatabase({ ...code }), defineDatabase(code)];
-const cart = defineMachine({ initial: () => ({ count: 0 }), commands: { add: (state) => ++state.count } });
+const cart = defineMachine({
+  initial: () => ({ count: 0 }),
+  commands: { add: (state) => ++state.count },
+  queries: { count: ({ count }) => count },
+});
 const machines = { team, user, cart };
 
 type Cluster = Awaited<ReturnType<typeof LocalCluster.start<typeof cart, typeof machines>>>;
@@ -118,18 +122,36 @@ test('a cluster with keys gets its first database member by member, and keeps th
     { cart },
   ));
 
-test('a database and a machine cannot take over each other’s name', () =>
+test('a database and a machine cannot take over each other’s name, and nothing is lost by trying', () =>
   withCluster(async (cluster) => {
     await Promise.all([cluster.machine('team').of('a').add('one'), cluster.machine('cart').of('a').add()]);
-    for (const name of cluster.names) await cluster.restart(name, { machines: { team: cart, cart: team } });
-    for (const name of ['team', 'cart'])
-      await expect(cluster.client.machine(name).of('a')['add']!('x')).rejects.toMatchObject({ code: 'InvalidConfig' });
+    const refused = { code: 'InvalidConfig' };
+    await expect(cluster.restart('n1', { machines: { ...machines, cart: team } })).rejects.toMatchObject(refused);
+    for (const name of cluster.names) await cluster.restart(name, { machines: { team: cart, cart } });
+    await expect(cluster.client.machine('team').of('a')['add']!()).rejects.toMatchObject(refused);
+    for (const name of cluster.names) await cluster.restart(name, { machines });
+    expect([await cluster.machine('team').of('a').texts(), await cluster.machine('cart').of('a').add()]).toEqual([
+      ['one'],
+      2,
+    ]);
   }));
+
+test('a typed machine that only one member has yet answers its queries, whichever member leads', () =>
+  withCluster(
+    async (cluster) => {
+      await cluster.restart('n1', { machines: { team, cart } });
+      const keys = ['a', 'b', 'c', 'd'];
+      expect(await Promise.all(keys.map((key) => cluster.machine('cart').of(key).count()))).toEqual(keys.map(() => 0));
+    },
+    { team },
+  ));
 
 test('a follower gets each result that differs: before a tenant exists, through a crash, and after its removal', () =>
   withCluster(async (cluster, wait) => {
     const teams = cluster.machine('team');
     const live = teams.follow('k', { query: 'texts', args: ['a'] });
+    // @ts-expect-error A tenant has no state to follow.
+    expectTypeOf(teams.follow).toBeCallableWith('k');
     expectTypeOf(live).toEqualTypeOf<Live<string[]>>();
     const [seen, all] = [seenOf(live), seenOf(teams.follow('k', { query: 'texts' }))];
     await wait(100);

@@ -4,7 +4,7 @@ export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
 export { memberChangesOf } from './member-changes.js';
 export { memberOf } from './member.js';
-export { groupsOfMachine, machineHandlerOf, storesOfMachines } from './stores.js';
+export { decodeAnyBatch, groupsOfMachine, machineHandlerOf, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';

@@ -13,12 +13,11 @@ import {
   type QueryRequest,
   type RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
-import { addressOf, type InstanceAddress, type machineHandlerOf } from '@flotilla/machine/internal';
+import { addressOf, decodeAnyBatch, type InstanceAddress, type machineHandlerOf } from '@flotilla/machine/internal';
 import { keysInTenants, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
   type Call,
-  decodeBatch,
   DEFAULT_MACHINE,
   DIRECTORY_KEYSPACE,
   FeatureLevel,
@@ -31,7 +30,7 @@ import { eraseFullText } from './erasure/full-text-erasure.js';
 import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
 import { PAGES_ANSWER, PAGES_QUESTION, READ_KEPT_PAGES } from './format/kept-pages.js';
 import { nameOfDatabase } from './format/tenant-errors.js';
-import { checkTenantKey } from './format/tenant-record.js';
+import { checkTenantKey, recordIn } from './format/tenant-record.js';
 import { refusalOf } from './leader/batches.js';
 import type { TenantAddress } from './leader/jobs.js';
 import { MemberTenants, type TenantOptions } from './member-tenants.js';
@@ -78,12 +77,12 @@ export class TenantHandler implements CallHandler {
     const database = this.#databaseFor(request, instance);
     if (database === undefined) return this.#machines.call(request);
     this.#tenants.first.check(instance.machine);
-    database.requests.call(request, tenantAt(request, instance), decodeBatch(request.operation.body));
+    database.requests.call(request, tenantAt(request, instance), decodeAnyBatch(request.operation.body));
   }
 
   query(request: QueryRequest): void {
     const instance = addressOf(request.operation.key);
-    const batch = this.#mayBeTenant(request, instance) ? decodeBatch(request.operation.body) : undefined;
+    const batch = this.#mayBeTenant(request, instance) ? decodeAnyBatch(request.operation.body) : undefined;
     const first = batch?.calls[0] as Call;
     // A copy needs none of the program's code.
     if (batch?.question === 'tenant' && first.name !== READ_ROWS)
@@ -112,6 +111,9 @@ export class TenantHandler implements CallHandler {
       throw belowLevel(member.node, FeatureLevel.tenants);
     if (own === undefined && (this.#replicas.find(group)?.directory.pagesOf(machine) ?? 0) === 0) return undefined;
     const table = this.#machines.next?.machines;
+    // An instance stays usable, whatever else has happened to its name.
+    const head = own === undefined ? request.store().latest(instance.stored) : undefined;
+    if (head?.value !== undefined && recordIn(head.value) === undefined) return undefined;
     // It refuses a program that has renamed the database `default`, which would seem to be empty.
     if (own !== undefined) return (table?.find(request.store(), instance), own);
     if (table === undefined) throw notReady('this member is starting');
@@ -173,7 +175,9 @@ export class TenantHandler implements CallHandler {
       reasons.push(await eraseFullText(database.member, database, group, signal));
     const lacked = this.#replicas.find(group)?.directory.databases.find((name) => !databases.has(name));
     if (lacked !== undefined)
-      reasons.push(`its leader lacks the database ${shown(lacked)}, whose full-text indexes may have deleted words`);
+      reasons.push(
+        `its leader lacks the database ${shown(lacked)}, whose full-text indexes may have deleted words. Deploy it again`,
+      );
     return reasons.find((reason) => reason !== undefined);
   }
 

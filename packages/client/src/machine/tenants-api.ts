@@ -1,4 +1,5 @@
-import type { Instances } from './instances-api.js';
+import type { Live } from '../live/live-api.js';
+import type { FollowQueryOptions, Instances, QueryResult } from './instances-api.js';
 
 /** What a caller needs of the type of a module with the code of a database. Write `typeof module` for it. */
 export interface TenantTypes {
@@ -14,5 +15,22 @@ export type Tenants<T extends TenantTypes> = Pick<
     readonly commands: T['commands'];
     readonly queries: T extends { readonly queries: infer Queries extends object } ? Queries : Record<never, never>;
   }>,
-  'of' | 'follow' | 'list' | 'remove' | 'migrateAll'
->;
+  'of' | 'list' | 'remove' | 'migrateAll'
+> & {
+  /**
+   * Yields the result of a query, and another whenever it differs. A token needs only the grant for that query. A slow
+   * reader skips results. It ends with what the query throws.
+   */
+  follow<Name extends keyof T['queries'] & string>(
+    key: string | undefined,
+    options: FollowQueryOptions<
+      { readonly initial: () => never; readonly commands: object; readonly queries: T['queries'] & object },
+      Name
+    >,
+  ): Live<
+    QueryResult<
+      { readonly initial: () => never; readonly commands: object; readonly queries: T['queries'] & object },
+      Name
+    >
+  >;
+};

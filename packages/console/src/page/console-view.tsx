@@ -81,7 +81,6 @@ export function ConsoleView(): VNode {
         )}
         {status === undefined || tab !== 'cluster' ? null : (
           <>
-            {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
             <div class="stage">
               <div class="card picture">
                 <Ring
@@ -96,6 +95,7 @@ export function ConsoleView(): VNode {
               <Servers status={status} metrics={data?.metrics ?? []} />
               <Requests before={earlier} now={data?.metrics ?? []} />
             </div>
+            {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
             {disk}
             <Moves status={status} />
             <div class="card">

@@ -36,6 +36,8 @@ export interface Round {
   readonly address: InstanceAddress;
   /** Those that were waiting at its start. A later one may have seen a newer state than a run of this round. */
   readonly polls: readonly Poll[];
+  /** The polls without any result that have come since the start, or since the last call. Each needs a new run. */
+  takeNewcomers(): readonly Poll[];
   /** False if its result is current, or if it has ended. */
   needsRun(poll: Poll): boolean;
   /** Answers a poll if the result is new to it. Returns what that costs, in ms. */
@@ -57,6 +59,7 @@ export interface PollSource {
 interface Followed {
   readonly address: InstanceAddress;
   readonly polls: Set<Poll>;
+  newcomers: Poll[];
   /** From the start of a round to the end of the pause after it. */
   isBusy: boolean;
   isDue: boolean;
@@ -99,7 +102,9 @@ export class LongPolls {
     const followed = this.#instances.get(address.stored) ?? this.#open(address);
     const search = [batch.within?.key, batch.within?.end].map((key) => key && `${key.length} ${toOneByteString(key)}`);
     const question = `${batch.version} ${search.join()} ${name.length} ${name}${toOneByteString(args)}`;
-    followed.polls.add({ request, batch, question, stamp, digest, endsAt: this.#runtime.now() + LONG_POLL_MS });
+    const poll = { request, batch, question, stamp, digest, endsAt: this.#runtime.now() + LONG_POLL_MS };
+    followed.polls.add(poll);
+    if (digest === '') followed.newcomers.push(poll);
     request.defer();
     if (!isCurrent) this.#startRound(followed);
   }
@@ -155,7 +160,7 @@ export class LongPolls {
   }
 
   #open(address: InstanceAddress): Followed {
-    const followed = { address, polls: new Set<Poll>(), isBusy: false, isDue: false, pause: undefined };
+    const followed = { address, polls: new Set<Poll>(), newcomers: [], isBusy: false, isDue: false, pause: undefined };
     this.#instances.set(address.stored, followed);
     return followed;
   }
@@ -178,9 +183,11 @@ export class LongPolls {
     const { address, polls } = followed;
     const fail = (poll: Poll, error: unknown): void => void (polls.delete(poll) && poll.request.fail(error));
     followed.isDue = false;
+    followed.newcomers = [];
     return {
       address,
       polls: [...polls],
+      takeNewcomers: () => followed.newcomers.splice(0),
       fail,
       needsRun: (poll) => {
         try {

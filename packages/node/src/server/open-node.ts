@@ -139,7 +139,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     memory: memoryStatus(groups),
   });
   // The published options of a node leave it out.
-  const forFiles = { needsFiles: files.need };
+  const forFiles = { beforeDataGroup: files.beforeDataGroup };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint } = stack.use(
     await startKvNode({

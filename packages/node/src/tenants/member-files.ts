@@ -30,6 +30,8 @@ export class MemberFiles {
   readonly #isOnlyDefault: boolean;
   readonly #syncs = new SyncThreads();
   readonly #gateway = Promise.withResolvers<Pick<Gateway, 'client'>>();
+  /** Whether the program would write what release 0.8 cannot apply. */
+  #needsNewestLevel = false;
   #catalog: Catalog | undefined;
   #marking: Promise<void> | undefined;
 
@@ -73,16 +75,20 @@ export class MemberFiles {
     const found = await kindOfFolder(catalog);
     if (found === 'bytes' || (found === 'tenants' && !this.databases.has(DEFAULT_MACHINE))) throw foreignFolder(found);
     if (found === 'databases') this.#marking = Promise.resolve();
-    if (found === 'stores' && this.databases.size > 0) await checkUpgraded(catalog);
+    this.#needsNewestLevel =
+      this.databases.size > 0 && (found === 'stores' || found === 'databases' || !this.#isOnlyDefault);
+    if (this.#needsNewestLevel) checkUpgraded(await storedClusterLevel(catalog));
     if (found !== undefined || this.databases.size === 0) return found ?? 'stores';
     const kind = this.#isOnlyDefault ? 'tenants' : 'databases';
     await markFolder(catalog, kind);
     return kind;
   }
 
-  /** For a group that opens while the cluster has databases. @throws {FlotillaError} InvalidConfig, StorageFailed */
-  readonly need = (): void => {
-    if (this.kept !== undefined) return;
+  /** @throws {FlotillaError} InvalidConfig, StorageFailed */
+  readonly beforeDataGroup = (cluster: { readonly level: number; readonly hasDatabases: boolean }): void => {
+    // A member with an empty folder learns the level only once it has joined.
+    if (this.#needsNewestLevel) checkUpgraded(cluster.level);
+    if (this.kept !== undefined || !cluster.hasDatabases) return;
     if (!this.#hasFolder) throw invalidConfig('storage', 'this cluster has databases, whose files need a folder');
     this.#emptyScratch();
     this.#keep(false);
@@ -128,13 +134,12 @@ export class MemberFiles {
   }
 }
 
-/** No earlier release could open the folder afterwards, so the upgrade could not be taken back. */
-async function checkUpgraded(catalog: Catalog): Promise<void> {
-  const level = await storedClusterLevel(catalog);
-  if (level === undefined || level >= FeatureLevel.databases) return;
+/** Members of release 0.8 would stop at its entries, or could not open its folder again. A new cluster has level 1. */
+function checkUpgraded(level: number = 1): void {
+  if (level === 1 || level >= FeatureLevel.databases) return;
   throw invalidConfig(
     'machines',
-    `a cluster can get its first database only at level ${FeatureLevel.databases}, and this member has last seen ${level}. ` +
-      'Deploy this release of Flotilla without the database first. Nothing was changed',
+    `a cluster can get its first database, or anything beside the database default, only at level ${FeatureLevel.databases}. This member has last seen level ${level}. ` +
+      'Deploy this release of Flotilla with the earlier program first. Nothing was changed',
   );
 }

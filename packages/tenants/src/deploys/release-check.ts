@@ -2,9 +2,11 @@ import { compare, type FlotillaClient, missing, op } from '@flotilla/client';
 import { peersOf } from '@flotilla/cluster/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, shutdown, toFlotillaError } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE, headKeyOf } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
+import { nameOfMachine } from '../format/tenant-errors.js';
+import { recordIn } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
 import { checkAgainst } from './deploy-rules.js';
@@ -71,6 +73,7 @@ export class ReleaseCheck {
     let record = stored?.json<DeployRecord>();
     // A restart is not a deploy, even if other members have a later release by now.
     if (record?.members[node.nodeId]?.release !== release.id) {
+      if (record === undefined) await this.#checkName(client);
       if (hasNewMigrations(record, release)) await this.#examine(client, record);
       const members =
         peersOf(node)
@@ -87,6 +90,15 @@ export class ReleaseCheck {
     }
     this.state = { kind: 'accepted', deploy: record.members[node.nodeId]?.deploy ?? 0, record };
     return true;
+  }
+
+  /** Its first tenants would stand among the instances of a typed machine, and hide those once it is taken back. */
+  async #checkName(client: FlotillaClient): Promise<void> {
+    const { database, signal } = this.#member;
+    for (const key of (await client.machine(database).list({ limit: 1, signal }).page()).items) {
+      const head = await client.get(headKeyOf(key, database), { signal });
+      if (head !== undefined && recordIn(head.value) === undefined) throw nameOfMachine(database);
+    }
   }
 
   /** Without tenants, no migration has run, and any list will do. */
@@ -106,6 +118,6 @@ export class ReleaseCheck {
 
 function refusal(cause: FlotillaError<'InvalidConfig'>, database: string): FlotillaError {
   const { key, reason } = cause.details;
-  const option = database === DEFAULT_MACHINE ? key : `machines.${database}.${key}`;
+  const option = database === DEFAULT_MACHINE || key === 'machines' ? key : `machines.${database}.${key}`;
   return invalidConfig(option, `${reason}. This member stays unready, and has changed no tenant`, { cause });
 }

@@ -42,5 +42,8 @@ export function nameOfMachine(name: string): FlotillaError<'InvalidConfig'> {
 
 /** The other way round. */
 export function nameOfDatabase(name: string): FlotillaError<'InvalidConfig'> {
-  return invalidConfig('machines', `${shown(name)} has tenants, so it cannot be a typed machine. Choose another name`);
+  return invalidConfig(
+    'machines',
+    `${shown(name)} has tenants, so it cannot be a typed machine. Choose another name, or deploy the database again and remove them`,
+  );
 }

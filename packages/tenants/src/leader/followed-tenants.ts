@@ -65,16 +65,18 @@ export class FollowedTenants {
   async #run(round: Round): Promise<void> {
     const { runtime, signal } = this.#member;
     const due = round.polls.filter((poll) => round.needsRun(poll));
-    const waiting = [...Map.groupBy(due, ({ question }) => question).values()].map((polls): Alike => ({ polls }));
-    let [next, size, costMs] = [0, 1, 0];
-    while (next < waiting.length) {
+    // A round may take long, and a follower that has no result yet goes first.
+    const firsts = alikeAmong(due.filter(({ digest }) => digest === ''));
+    const later = alikeAmong(due.filter(({ digest }) => digest !== ''));
+    let [size, costMs] = [1, 0];
+    while (firsts.length + later.length > 0) {
       if (costMs >= 1) {
         await delay(runtime, pauseAfter(costMs), signal);
         costMs = 0;
       }
-      const batch = waiting.slice(next, next + size);
-      next += batch.length;
-      const costs = await Promise.all(batch.map((alike) => this.#runFor(round, alike, waiting)));
+      firsts.push(...alikeAmong(round.takeNewcomers()));
+      const waiting = firsts.length > 0 ? firsts : later;
+      const costs = await Promise.all(waiting.splice(0, size).map((alike) => this.#runFor(round, alike, waiting)));
       const batchMs = costs.reduce((sum, ms) => sum + ms, 0);
       size = batchMs > BATCH_MS ? Math.ceil(size / 2) : Math.min(BATCH_RUNS_MAX, 2 * size);
       costMs += batchMs;
@@ -113,4 +115,8 @@ export class FollowedTenants {
       return RUN_MS;
     }
   }
+}
+
+function alikeAmong(all: readonly Poll[]): Alike[] {
+  return [...Map.groupBy(all, ({ question }) => question).values()].map((polls) => ({ polls }));
 }

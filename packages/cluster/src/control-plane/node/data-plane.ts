@@ -24,7 +24,7 @@ export interface DataPlaneOptions
   extends
     Pick<
       ResolvedNodeOptions,
-      'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace' | 'needsFiles'
+      'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace' | 'beforeDataGroup'
     >,
     Pick<ControlPlaneOptions, 'runtime' | 'config' | 'view' | 'incarnation' | 'onEvent'> {
   readonly epoch: ClusterEpoch;
@@ -68,7 +68,7 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups 
           user: options.metadataStateMachine?.(),
           listener: (state) => view.offer(state),
         });
-      if (view.state.hasDatabases) options.needsFiles?.();
+      options.beforeDataGroup?.(view.state);
       return options.stateMachine(group);
     },
     timing: {

@@ -47,8 +47,10 @@ export interface ClusterNodeOptions {
   readonly observers?: readonly GroupObserver[];
   /** Receives the trace events of all groups, for tests and tools. */
   readonly trace?: GroupTraceSink;
-  /** Called before `stateMachine` while the cluster has databases, so that the machine keeps files. @internal */
-  readonly needsFiles?: (() => void) | undefined;
+  /** Called before `stateMachine`, which may have to keep files. What it throws keeps the group closed. @internal */
+  readonly beforeDataGroup?:
+    | ((cluster: { readonly level: number; readonly hasDatabases: boolean }) => void)
+    | undefined;
 }
 
 /** The options of a node with defaults, and with its storage as log, snapshots and catalog. */

@@ -4,7 +4,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
-import { storedClusterLevel } from '@flotilla/cluster/internal';
+import { type ClusterFacts, storedClusterLevel } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
@@ -77,7 +77,8 @@ export class MemberFiles {
     if (found === 'databases') this.#marking = Promise.resolve();
     this.#needsNewestLevel =
       this.databases.size > 0 && (found === 'stores' || found === 'databases' || !this.#isOnlyDefault);
-    if (this.#needsNewestLevel) checkUpgraded(await storedClusterLevel(catalog));
+    // A folder of databases may be that of a new cluster, whose level is still rising.
+    if (this.#needsNewestLevel && found !== 'databases') checkUpgraded(await storedClusterLevel(catalog));
     if (found !== undefined || this.databases.size === 0) return found ?? 'stores';
     const kind = this.#isOnlyDefault ? 'tenants' : 'databases';
     await markFolder(catalog, kind);
@@ -85,9 +86,9 @@ export class MemberFiles {
   }
 
   /** @throws {FlotillaError} InvalidConfig, StorageFailed */
-  readonly beforeDataGroup = (cluster: { readonly level: number; readonly hasDatabases: boolean }): void => {
-    // A member with an empty folder learns the level only once it has joined.
-    if (this.#needsNewestLevel) checkUpgraded(cluster.level);
+  readonly beforeDataGroup = (cluster: ClusterFacts): void => {
+    // A member with an empty folder meets the others only once it has joined.
+    if (this.#needsNewestLevel) checkUpgraded(cluster.lowestLevel());
     if (this.kept !== undefined || !cluster.hasDatabases) return;
     if (!this.#hasFolder) throw invalidConfig('storage', 'this cluster has databases, whose files need a folder');
     this.#emptyScratch();
@@ -134,12 +135,12 @@ export class MemberFiles {
   }
 }
 
-/** Members of release 0.8 would stop at its entries, or could not open its folder again. A new cluster has level 1. */
-function checkUpgraded(level: number = 1): void {
-  if (level === 1 || level >= FeatureLevel.databases) return;
+/** Members of release 0.8 would stop at its entries, or could not open its folder again. */
+function checkUpgraded(level: number = Infinity): void {
+  if (level >= FeatureLevel.databases) return;
   throw invalidConfig(
     'machines',
-    `a cluster can get its first database, or anything beside the database default, only at level ${FeatureLevel.databases}. This member has last seen level ${level}. ` +
+    `a cluster can get its first database, or anything beside the database default, only at level ${FeatureLevel.databases}. This one is at level ${level}. ` +
       'Deploy this release of Flotilla with the earlier program first. Nothing was changed',
   );
 }

@@ -68,7 +68,10 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups 
           user: options.metadataStateMachine?.(),
           listener: (state) => view.offer(state),
         });
-      options.beforeDataGroup?.(view.state);
+      options.beforeDataGroup?.({
+        hasDatabases: view.state.hasDatabases,
+        lowestLevel: () => Math.min(...peers.all().map(({ id }) => peers.understoodLevelOf(id) ?? Infinity)),
+      });
       return options.stateMachine(group);
     },
     timing: {

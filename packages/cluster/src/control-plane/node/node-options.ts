@@ -48,9 +48,14 @@ export interface ClusterNodeOptions {
   /** Receives the trace events of all groups, for tests and tools. */
   readonly trace?: GroupTraceSink;
   /** Called before `stateMachine`, which may have to keep files. What it throws keeps the group closed. @internal */
-  readonly beforeDataGroup?:
-    | ((cluster: { readonly level: number; readonly hasDatabases: boolean }) => void)
-    | undefined;
+  readonly beforeDataGroup?: ((cluster: ClusterFacts) => void) | undefined;
+}
+
+/** What decides whether a member may open a data group, and whether that keeps files. */
+export interface ClusterFacts {
+  readonly hasDatabases: boolean;
+  /** The highest level that all other members understand, as far as they have said. */
+  readonly lowestLevel: () => number;
 }
 
 /** The options of a node with defaults, and with its storage as log, snapshots and catalog. */

@@ -76,6 +76,7 @@ test.for(['tenants', 'machine'])(
     const steps = async (): Promise<void> => {
       // An upgrade can be taken back until its last member.
       await start(1, present, form);
+      await expect(start(1, present, `${form} and more`)).rejects.toThrow('InvalidConfig');
       await start(1, earlier, form);
       await deploy(form);
       await allAt(9);

@@ -107,15 +107,12 @@ test('servers without the code of a database keep its files, also one that joins
   ]);
 });
 
-test('a cluster below level 9 refuses its first database, and its folder stays as it was', async () => {
+test('a new cluster that has run only for a moment can get a database', async () => {
   const { stack, start, optionsOf } = await scene(1);
-  const old = { ...optionsOf(0), maxClusterLevel: 8 };
-  const plain = stack.use(await serve(old));
+  const plain = stack.use(await serve(optionsOf(0)));
   await (await plain.client()).put('kept', 'yes');
-  await until('the level has risen', () => plain.node.status().clusterLevel === 8);
   await plain.stop();
-  await expect(start(0)).rejects.toMatchObject({ code: 'InvalidConfig' });
-  expect((await (await stack.use(await serve(old)).client()).get('kept'))?.text()).toBe('yes');
+  await (await start(0)).machine('team').of('a').add('one');
 });
 
 test('below level 9, a cluster of tenants refuses keys, locks and further machines', async () => {
@@ -130,8 +127,6 @@ test('below level 9, a cluster of tenants refuses keys, locks and further machin
   const failed = Promise.withResolvers<unknown>();
   await start(1, { ...more, existingCluster: true, onFailed: failed.resolve });
   expect(await failed.promise).toMatchObject({ code: 'InvalidConfig' });
-  await member.stop();
-  await expect(start(0, more)).rejects.toMatchObject({ code: 'InvalidConfig' });
 });
 
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {

@@ -136,6 +136,42 @@ test('a database and a machine cannot take over each other’s name, and nothing
     ]);
   }));
 
+const withMigration = (sql: string) => defineDatabase({ ...code, migrations: [...code.migrations, sql] });
+
+test('a release that one database refuses migrates no tenant of another', () =>
+  withCluster(async (cluster, wait) => {
+    for (const name of ['team', 'user'] as const)
+      for (const key of ['a', 'a', 'b', 'b']) await cluster.machine(name).of(key).add('same');
+    const bad = {
+      team: withMigration('DROP TABLE notes'),
+      user: withMigration('CREATE UNIQUE INDEX once ON notes (text)'),
+      cart,
+    };
+    await expect(cluster.restart('n1', { machines: bad })).rejects.toMatchObject({ code: 'InvalidConfig' });
+    await wait(3_000);
+    expect([
+      await cluster.machine('team').of('a').add('more'),
+      await cluster.machine('team').of('b').add('more'),
+    ]).toEqual([1, 1]);
+  }));
+
+test('leaders stay while a deploy gives one database a migration, and drops another that is still called', () =>
+  withCluster(async (cluster, wait) => {
+    const callBoth = () =>
+      Promise.all((['team', 'user'] as const).map((name) => cluster.machine(name).of('a').add('x')));
+    const terms = () =>
+      cluster
+        .node('n2')
+        .groupStatuses()
+        .reduce((sum, { term }) => sum + term, 0);
+    await callBoth();
+    await cluster.restart('n1', { machines: { team: withMigration('CREATE TABLE more (id)'), cart } });
+    await wait(3_000);
+    const before = terms();
+    for (let round = 0; round < 20; round++) await callBoth();
+    expect(terms() - before).toBeLessThan(4);
+  }));
+
 test('a typed machine that only one member has yet answers its queries, whichever member leads', () =>
   withCluster(
     async (cluster) => {

@@ -22,7 +22,7 @@ export { parseAllowedHosts, parseHttpAddress } from './http/http-address.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
 export { processName } from './process-name.js';
-export { claimFolder, kindOfFolder } from './server/folder-kind.js';
+export { claimFolder, kindOfFolder, markNewFolder } from './server/folder-kind.js';
 export { bindError } from './server/preconditions.js';
 export { SVID_RELOAD_MS } from './spiffe/svid.js';
 export { SpiffePolicy } from './spiffe/spiffe-policy.js';

@@ -7,6 +7,7 @@ import type { TenantDisk } from '@flotilla/storage/internal';
 import { PageSource } from './backup/page-source.js';
 import { DatabaseRequests } from './deploys/database-requests.js';
 import { FirstDatabase } from './deploys/first-database.js';
+import { JointVerdict } from './deploys/joint-verdict.js';
 import type { ClientSource } from './deploys/release-check.js';
 import { checkTenantKey, databaseOf } from './format/tenant-record.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
@@ -63,6 +64,7 @@ export class MemberTenants {
     ));
     const space = (this.space = new FreeSpace(member));
     const shared = {
+      all: () => this.databases.values(),
       mending,
       space,
       proposer: new ChangeProposer(member, space),
@@ -96,7 +98,10 @@ export class MemberTenants {
 
   /** Resolves once all its databases have passed their checks. Rejects as `Deploys.start` does. */
   async checkReleases(): Promise<void> {
-    await Promise.all([...this.databases.values()].map((database) => database.checkRelease(this.#options.client)));
+    const joint = new JointVerdict(this.databases.keys());
+    await Promise.all(
+      [...this.databases.values()].map((database) => database.checkRelease(this.#options.client, joint)),
+    );
   }
 
   stop(): void {

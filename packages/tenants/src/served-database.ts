@@ -1,5 +1,6 @@
 import type { DatabaseRequests } from './deploys/database-requests.js';
 import { Deploys } from './deploys/deploys.js';
+import type { JointVerdict } from './deploys/joint-verdict.js';
 import type { ClientSource, ReleaseState } from './deploys/release-check.js';
 import type { Mending } from './healing/mending.js';
 import type { ChangeProposer } from './leader/change-proposer.js';
@@ -25,6 +26,7 @@ export interface DatabaseOptions {
 
 /** What all databases of a member share. */
 export interface SharedParts {
+  readonly all: () => Iterable<ServedDatabase>;
   readonly mending: Mending;
   readonly space: FreeSpace;
   readonly proposer: ChangeProposer;
@@ -47,7 +49,9 @@ export class ServedDatabase implements RequestParts {
 
   constructor(shared: TenantMember, parts: SharedParts, database: string, options: DatabaseOptions) {
     const { runner, scratch, tenantBytesMax } = options;
-    const member = (this.member = { ...shared, database, runner, requests: parts.requests });
+    const suitsOthers = (id: number): boolean =>
+      [...parts.all()].every((each) => each === this || each.deploys.isServedBy(id));
+    const member = (this.member = { ...shared, database, runner, suitsOthers, requests: parts.requests });
     this.runner = runner;
     this.code = new MemberCode(member, () => this.deploys.checkAccepted());
     this.deploys = new Deploys(member, this.code, scratch);
@@ -60,8 +64,8 @@ export class ServedDatabase implements RequestParts {
   }
 
   /** Resolves and rejects as `Deploys.start` does. */
-  async checkRelease(client: ClientSource | undefined): Promise<void> {
-    await this.deploys.start(client);
+  async checkRelease(client: ClientSource | undefined, joint: JointVerdict): Promise<void> {
+    await this.deploys.start(client, joint);
     this.#isAnnounced = true;
   }
 

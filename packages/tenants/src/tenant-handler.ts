@@ -75,7 +75,10 @@ export class TenantHandler implements CallHandler {
   call(request: CallRequest): void {
     const instance = addressOf(request.operation.key);
     const database = this.#databaseFor(request, instance);
-    if (database === undefined) return this.#machines.call(request);
+    if (database === undefined) {
+      if (this.#options.isOfTenantsAlone) this.#checkLevelForKeys();
+      return this.#machines.call(request);
+    }
     this.#tenants.first.check(instance.machine);
     database.requests.call(request, tenantAt(request, instance), decodeAnyBatch(request.operation.body));
   }
@@ -147,12 +150,14 @@ export class TenantHandler implements CallHandler {
     if (isOfTenantsAlone && !isOwnWrite(command)) this.#checkLevelForKeys();
   }
 
-  /** Release 0.8 writes its stores whole at each checkpoint, and its backups would not be exact. */
+  /** Release 0.8 writes its stores whole at each checkpoint, and stops at the entry of a typed machine. */
   #checkLevelForKeys(): void {
     if (this.#tenants.member.node.mayUse(FeatureLevel.databases)) return;
     const refusal = this.#machines.next?.level.demand(FeatureLevel.databases) ?? notReady('this member is starting');
     if (!isFlotillaError(refusal, 'IncompatibleVersion')) throw refusal;
-    throw keysInTenants(`a cluster of tenants has keys, leases and locks from cluster level ${FeatureLevel.databases}`);
+    throw keysInTenants(
+      `a cluster of tenants has keys, locks and typed machines from cluster level ${FeatureLevel.databases}`,
+    );
   }
 
   needsNewerBackup(): boolean {

@@ -21,6 +21,8 @@ export interface TenantMember {
 export interface DatabaseMember extends TenantMember {
   readonly database: string;
   readonly runner: TenantRunner;
+  /** Whether another member serves all other databases of this one at least as well. */
+  readonly suitsOthers: (member: number) => boolean;
   readonly requests: DatabaseRequests;
 }
 

@@ -22,8 +22,9 @@ export interface DatabaseProcess {
   fill(mib: number): Promise<void>;
   /** Resolves to whether the lock was lost before `endLoad`. */
   holdLock(ttlMs: number): Promise<boolean>;
-  /** Moves its replicas to the other members. */
-  leave(): Promise<void>;
+  /** Moves the replicas of another member to the rest, and removes it. */
+  remove(node: number): Promise<void>;
+  nodeId(): number;
   /** Each follower has a connection of its own. Resolves once all have a result. */
   follow(seeds: string[], count: number, areDifferent: boolean): Promise<void>;
   /** The times at which results have come since the last call, in ms since 1970. */
@@ -34,6 +35,8 @@ type Notes = DefinedDatabase<typeof code.commands, typeof code.queries>;
 
 const PATIENT = { timeoutMs: 600_000 };
 const KEYS = 10_000;
+/** So many followers connect at a time. */
+const CONNECTING = 50;
 
 let member: MemberOfMachines<{ notes: Notes }>;
 let client: FlotillaClient;
@@ -47,7 +50,8 @@ answerCalls<DatabaseProcess>({
     const notes = hasDatabase
       ? defineDatabase({ ...code, module: new URL('tenant-code.js', import.meta.url) })
       : defineMachine({ initial: () => ({}), commands: {} });
-    member = await replicate({ ...options, machines: { notes: notes as Notes } });
+    // The member that is removed would report that.
+    member = await replicate({ ...options, onFailed: () => undefined, machines: { notes: notes as Notes } });
     await member.ready();
     client = await member.client();
   },
@@ -74,16 +78,19 @@ answerCalls<DatabaseProcess>({
     await ended;
     return lock.signal.aborted;
   },
-  leave: () => client.admin.members.remove(member.node.nodeId, PATIENT),
+  remove: (node) => client.admin.members.remove(node, PATIENT),
+  nodeId: () => member.node.nodeId,
   async follow(seeds, count, areDifferent) {
-    for (let at = 0; at < count; at++) {
+    const add = async (at: number): Promise<void> => {
       const notes = (await connect(seeds)).machine<Notes>('notes');
       const results = notes.follow('one', { query: 'page', args: [areDifferent ? at : 0] })[Symbol.asyncIterator]();
       await results.next();
       void (async () => {
         while ((await results.next()).done !== true) arrivals.push(now());
       })();
-    }
+    };
+    for (let first = 0; first < count; first += CONNECTING)
+      await Promise.all(Array.from({ length: Math.min(CONNECTING, count - first) }, (_, at) => add(first + at)));
   },
   arrivals: () => arrivals.splice(0),
 });

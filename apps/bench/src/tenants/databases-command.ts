@@ -170,6 +170,8 @@ async function lockNote(flags: Flags): Promise<string> {
   };
   // The command that follows waits until the change is in the file.
   const changed = await during(() => first.call('fill', mib).then(() => first.call('insert')));
-  const moved = await during(() => cluster.addMember().then(() => leaving.call('leave')));
+  const moved = await during(() =>
+    cluster.addMember().then(async () => first.call('remove', await leaving.call('nodeId'))),
+  );
   return `During a change of ${cellText(mib)} MiB in its group, a lock with a time to live of ${LOCK_TTL_MS / 1_000} s was ${changed}. While that group moved, it was ${moved}.`;
 }

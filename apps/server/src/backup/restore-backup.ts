@@ -10,7 +10,7 @@ import {
   restoredGroups,
   restoredLevel,
 } from '@flotilla/kv/internal/backup';
-import { claimFolder } from '@flotilla/node/internal';
+import { markNewFolder } from '@flotilla/node/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { restoredTenants } from '@flotilla/tenants/internal';
 import { BackupInput } from './backup-input.js';
@@ -100,7 +100,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     },
   );
   const kind = head.hasDatabases === true ? 'databases' : head.hasTenants === true ? 'tenants' : 'stores';
-  for (const { storage } of nodes) await claimFolder(storage.catalog, kind);
+  for (const { storage } of nodes) await markNewFolder(storage.catalog, kind);
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());

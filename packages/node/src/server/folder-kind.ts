@@ -16,6 +16,9 @@ const MARKS = {
   bytes: ['machine-over-bytes'],
 } as const;
 
+/** Release 0.9 or a later one has made the folder. The level of such a cluster is low only until it has run a while. */
+const RECENT = 'made-with-level-9';
+
 const OWNERS: Readonly<Record<FolderKind, string>> = {
   stores: 'a server, a typed machine, a single SQLite database or a list of members; use an empty one',
   bytes: 'a state machine over bytes, which only its own program can read',
@@ -45,4 +48,15 @@ export function foreignFolder(found: FolderKind): Error {
 
 export function markFolder(catalog: Catalog, kind: keyof typeof MARKS): Promise<void> {
   return catalog.save(new Map(MARKS[kind].map((mark) => [mark, new Uint8Array(0)])));
+}
+
+/** For the new folder of a member with stores. */
+export function markNewFolder(catalog: Catalog, kind: Exclude<FolderKind, 'bytes'>): Promise<void> {
+  return catalog.save(
+    new Map([...(kind === 'stores' ? [] : MARKS[kind]), RECENT].map((mark) => [mark, new Uint8Array(0)])),
+  );
+}
+
+export async function isFromEarlierRelease(catalog: Catalog): Promise<boolean> {
+  return !(await catalog.load()).has(RECENT);
 }

@@ -13,7 +13,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from '@flotilla/storage';
 import { nodeDisk, storageError, SyncThreads } from '@flotilla/storage-node/internal';
 import { type DatabaseOptions, type KeptTenants, keepTenants, type RunnerFactory } from '@flotilla/tenants/internal';
-import { foreignFolder, kindOfFolder, markFolder } from '../server/folder-kind.js';
+import { foreignFolder, isFromEarlierRelease, kindOfFolder, markFolder, markNewFolder } from '../server/folder-kind.js';
 import type { MemberDatabases } from './member-databases.js';
 
 type RunningDatabase = DatabaseOptions & { readonly runner: ReturnType<RunnerFactory> };
@@ -77,11 +77,13 @@ export class MemberFiles {
     if (found === 'databases') this.#marking = Promise.resolve();
     this.#needsNewestLevel =
       this.databases.size > 0 && (found === 'stores' || found === 'databases' || !this.#isOnlyDefault);
-    // A folder of databases may be that of a new cluster, whose level is still rising.
-    if (this.#needsNewestLevel && found !== 'databases') checkUpgraded(await storedClusterLevel(catalog));
-    if (found !== undefined || this.databases.size === 0) return found ?? 'stores';
-    const kind = this.#isOnlyDefault ? 'tenants' : 'databases';
-    await markFolder(catalog, kind);
+    if (found !== undefined) {
+      if (this.#needsNewestLevel && (await isFromEarlierRelease(catalog)))
+        checkUpgraded(await storedClusterLevel(catalog));
+      return found;
+    }
+    const kind = this.databases.size === 0 ? 'stores' : this.#isOnlyDefault ? 'tenants' : 'databases';
+    await markNewFolder(catalog, kind);
     return kind;
   }
 
@@ -141,6 +143,6 @@ function checkUpgraded(level: number = Infinity): void {
   throw invalidConfig(
     'machines',
     `a cluster can get its first database, or anything beside the database default, only at level ${FeatureLevel.databases}. This one is at level ${level}. ` +
-      'Deploy this release of Flotilla with the earlier program first. Nothing was changed',
+      'Deploy this release of Flotilla with the earlier program first, until flotilla status shows that level. Nothing was changed',
   );
 }

@@ -10,6 +10,7 @@ import type { TenantRecord } from '../format/tenant-record.js';
 import type { MemberCode } from '../leader/member-code.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { firstDeployOf } from './deploy-record.js';
+import type { JointVerdict } from './joint-verdict.js';
 import { MemberReleases } from './member-releases.js';
 import { includesAll } from './migration-identity.js';
 import { NewerArguments, SeenArguments } from './newer-arguments.js';
@@ -71,9 +72,9 @@ export class Deploys {
    *
    * @param clientOf Without it, all members have the same release, and it needs no check
    */
-  async start(clientOf: ClientSource | undefined): Promise<void> {
+  async start(clientOf: ClientSource | undefined, joint: JointVerdict): Promise<void> {
     if (clientOf === undefined) return void (this.#check.state = { kind: 'accepted', deploy: 0, record: undefined });
-    await this.#check.run(clientOf);
+    await this.#check.run(clientOf, joint);
     this.#view = undefined;
     await Promise.all([this.#others.announce(), this.#others.refresh()]);
   }
@@ -91,6 +92,11 @@ export class Deploys {
   /** A group that went to one of these would come back with the next call. */
   get olderMembers(): readonly number[] {
     return this.#viewed().olderMembers;
+  }
+
+  /** Whether a member is known to have this member's release, or one that is not older. */
+  isServedBy(member: number): boolean {
+    return this.#others.all.some(([id]) => id === member) && !this.olderMembers.includes(member);
   }
 
   /** The migrations that all tenants should get. */
@@ -158,7 +164,8 @@ export class Deploys {
     const peers = peersOf(this.#member.node);
     this.#code.handOver(
       group,
-      members.filter((id) => peers?.isReachable(id) === true && peers.isAlive(id)),
+      // The calls of another database would bring the group back.
+      members.filter((id) => peers?.isReachable(id) === true && peers.isAlive(id) && this.#member.suitsOthers(id)),
     );
   }
 

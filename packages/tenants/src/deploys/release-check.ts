@@ -10,6 +10,7 @@ import { recordIn } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
 import { checkAgainst } from './deploy-rules.js';
+import type { JointVerdict } from './joint-verdict.js';
 import { sampleOf, someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
 
@@ -44,23 +45,29 @@ export class ReleaseCheck {
   }
 
   /** Rejects with InvalidConfig if the release is refused, and with Shutdown. */
-  async run(clientOf: ClientSource): Promise<void> {
+  async run(clientOf: ClientSource, joint: JointVerdict): Promise<void> {
     const { runtime, signal } = this.#member;
-    for (let attempt = 1; !signal.aborted; attempt++) {
+    let failure: FlotillaError | undefined;
+    for (let attempt = 1; !signal.aborted && failure === undefined; attempt++) {
       try {
-        if (await this.#attempt(await clientOf({ signal }))) return;
+        if (await this.#attempt(await clientOf({ signal }), joint)) return;
       } catch (thrown) {
-        if (isFlotillaError(thrown, 'InvalidConfig'))
-          throw (this.state = { kind: 'refused', error: refusal(thrown, this.#member.database) }).error;
-        this.state = { kind: 'checking', obstacle: toFlotillaError(thrown).message };
-        await Promise.allSettled([delay(runtime, backoffMs(PAUSES, attempt), signal)]);
+        if (isFlotillaError(thrown, 'InvalidConfig')) {
+          failure = thrown === joint.refusal ? thrown : refusal(thrown, this.#member.database);
+          this.state = { kind: 'refused', error: failure };
+        } else {
+          this.state = { kind: 'checking', obstacle: toFlotillaError(thrown).message };
+          await Promise.allSettled([delay(runtime, backoffMs(PAUSES, attempt), signal)]);
+        }
       }
     }
-    throw shutdown('this member has stopped before it was ready', { outcome: 'definite' });
+    failure ??= shutdown('this member has stopped before it was ready', { outcome: 'definite' });
+    joint.refuse(failure);
+    throw failure;
   }
 
   /** Resolves to false if another member has changed the record meanwhile. */
-  async #attempt(client: FlotillaClient): Promise<boolean> {
+  async #attempt(client: FlotillaClient, joint: JointVerdict): Promise<boolean> {
     const [{ node, signal, database }, release] = [this.#member, this.#release];
     const key = RECORD_PREFIX + database;
     const call = { keyspace: DIRECTORY_KEYSPACE, signal };
@@ -75,6 +82,7 @@ export class ReleaseCheck {
     if (record?.members[node.nodeId]?.release !== release.id) {
       if (record === undefined) await this.#checkName(client);
       if (hasNewMigrations(record, release)) await this.#examine(client, record);
+      await joint.pass(database);
       const members =
         peersOf(node)
           ?.all()
@@ -88,6 +96,8 @@ export class ReleaseCheck {
         .commit(call);
       if (!succeeded) return false;
     }
+    // An unchanged release does not wait for the other databases.
+    void joint.pass(database);
     this.state = { kind: 'accepted', deploy: record.members[node.nodeId]?.deploy ?? 0, record };
     return true;
   }

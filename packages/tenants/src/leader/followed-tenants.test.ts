@@ -5,7 +5,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { FollowedTenants } from './followed-tenants.js';
 
-test('slow followed queries take a sixth of the time, and a new follower does not wait for them', async () => {
+test('slow followed queries take a sixth of the time, and new and old followers take turns', async () => {
   const world = new VirtualWorld();
   const [runtime, ran] = [world.createRuntime(), [] as string[]];
   const followed = new FollowedTenants(
@@ -25,7 +25,7 @@ test('slow followed queries take a sixth of the time, and a new follower does no
   for (let at = 0; at < 100; at++) follow(`old ${at}`, 'stamp digest');
   await world.advance(1_000);
   expect(ran).toHaveLength(10);
-  follow('new');
-  await world.advance(150);
-  expect(ran[10]).toBe('new');
+  for (const name of ['new 1', 'new 2']) follow(name);
+  await world.advance(450);
+  expect(ran.slice(10, 14)).toEqual(['new 1', 'old 10', 'new 2', 'old 11']);
 });

@@ -65,17 +65,18 @@ export class FollowedTenants {
   async #run(round: Round): Promise<void> {
     const { runtime, signal } = this.#member;
     const due = round.polls.filter((poll) => round.needsRun(poll));
-    // A round may take long, and a follower that has no result yet goes first.
-    const firsts = alikeAmong(due.filter(({ digest }) => digest === ''));
-    const later = alikeAmong(due.filter(({ digest }) => digest !== ''));
+    // A round may take long. So every other batch is for followers that have no result yet.
+    const { firsts = [], later = [] } = Object.groupBy(alikeAmong(due), ({ polls }) =>
+      polls.some(({ digest }) => digest === '') ? 'firsts' : 'later',
+    );
     let [size, costMs] = [1, 0];
-    while (firsts.length + later.length > 0) {
+    for (let waiting = later; firsts.length + later.length > 0;) {
       if (costMs >= 1) {
         await delay(runtime, pauseAfter(costMs), signal);
         costMs = 0;
       }
-      firsts.push(...alikeAmong(round.takeNewcomers()));
-      const waiting = firsts.length > 0 ? firsts : later;
+      if (later.length > 0) firsts.push(...alikeAmong(round.takeNewcomers()));
+      waiting = later.length === 0 || (waiting === later && firsts.length > 0) ? firsts : later;
       const costs = await Promise.all(waiting.splice(0, size).map((alike) => this.#runFor(round, alike, waiting)));
       const batchMs = costs.reduce((sum, ms) => sum + ms, 0);
       size = batchMs > BATCH_MS ? Math.ceil(size / 2) : Math.min(BATCH_RUNS_MAX, 2 * size);

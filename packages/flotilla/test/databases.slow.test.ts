@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { gzipSync } from 'node:zlib';
 import { freePorts, temporaryFolder, until } from '@flotilla/fleet';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { backup, defineMachine, replicate, serve } from '../src/index.js';
 import { type Database, defineDatabase, replicateSqlite } from '../src/sqlite.js';
 
@@ -14,6 +14,7 @@ const code = {
   commands: {
     add: (db: Database, text: string, bytes = 0) =>
       void db.prepare('INSERT INTO notes VALUES (?, randomblob(?))').run(text, bytes),
+    remind: (db: Database, text: string) => db.schedule(4e12, 'add', text),
     clear: (db: Database) => db.exec('DELETE FROM notes'),
   },
   queries: {
@@ -78,6 +79,29 @@ test('a backup has the files of its moment, though they change and their leaders
   await expect(teams.copyFrom(at('backup'), { key: 'missing' })).rejects.toMatchObject({ code: 'InvalidArgument' });
   await writeFile(at('cut'), (await readFile(at('backup'))).subarray(0, -1));
   await expect(teams.copyFrom(at('cut'), { key: 'a' })).rejects.toMatchObject({ code: 'StorageCorrupt' });
+});
+
+test('copies have no timers, a replaced tenant keeps its own, and a warning says what may be missing', async () => {
+  const { start, at } = await scene(1);
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const member = await start(0);
+  const teams = member.machine('team');
+  const warningsOf = async (path: string, key: string) => {
+    warn.mockClear();
+    await teams.copyFrom(at(path), { key });
+    return [warn.mock.calls.length, (await teams.show(key))?.timerCount];
+  };
+  await teams.of('a').remind('later');
+  await teams.copyTo(at('file'), { key: 'a' });
+  await pipeline(backup(await member.client()), createWriteStream(at('backup')));
+  expect([await warningsOf('file', 'trial'), await warningsOf('file', 'a'), await warningsOf('backup', 'a')]).toEqual([
+    [1, 0],
+    [1, 1],
+    [0, 1],
+  ]);
+  await teams.remove('a');
+  expect(await warningsOf('backup', 'a')).toEqual([1, 0]);
 });
 
 test('servers without the code of a database keep its files, also one that joins later', async () => {

@@ -28,6 +28,7 @@ export interface ServedTenants {
     key: string | undefined,
     signal: AbortSignal,
   ): Promise<{ readonly size: number; readonly body: EventStream } | undefined>;
-  replace(key: string | undefined, file: AsyncIterable<Uint8Array>, baseline: number): Promise<void>;
+  /** Resolves to a warning if it may lack timers. */
+  replace(key: string | undefined, file: AsyncIterable<Uint8Array>, baseline: number): Promise<string | undefined>;
   remove(key: string | undefined): Promise<boolean>;
 }

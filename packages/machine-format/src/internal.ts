@@ -111,4 +111,6 @@ export {
   keysInTenants,
   noStateInTenants,
   TENANT_HEAD_FORMAT,
+  timeOfRecord,
+  WORK_SUFFIX,
 } from './stored/tenant-heads.js';

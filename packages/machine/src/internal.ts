@@ -17,7 +17,15 @@ export { type PendingWork, pendingWorkIn } from './replica/pending-work.js';
 export { AddedFields } from './instance/added-fields.js';
 
 // For databases.
-export { DATABASE, databaseMachine, isDatabase } from './database.js';
-export { addressOf, type InstanceAddress } from './instance/instance-address.js';
+export { DATABASE, databaseMachine, isDatabase } from './databases/database.js';
+export { addressOf, addressOfStored, type InstanceAddress } from './instance/instance-address.js';
 export { digestOf } from './replica/followed-results.js';
 export { LongPolls, pauseAfter, type Poll, type Round } from './replica/long-polls.js';
+export { type CommandOrigin, OrderBook, type OrderFacts, type RecordedOrders } from './databases/order-book.js';
+export type { RanBatch, RanCall } from './databases/replayed-code.js';
+export { deleteWork, writerOfWork } from './databases/stored-work.js';
+export type { TenantQueue, TenantRoute } from './databases/tenant-route.js';
+export type { Replayed, TenantWork } from './databases/tenant-work.js';
+export type { StoredInstance } from './outbox/outbox-keeper.js';
+export { dueTimers } from './timers/timer-index.js';
+export type { EffectCall, Linked, MessageTo, TimerCall } from './typed-links.js';

@@ -3,7 +3,7 @@ import type { CallGate } from '@flotilla/client/internal';
 import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import type { TenantCopies } from './tenant-copies.js';
+import type { TenantCopies } from './databases/tenant-copies.js';
 import type { AnyMachine } from './define-machine.js';
 import { instancesOf } from './instances.js';
 import { type MemberChanges, memberChangesOf } from './member-changes.js';

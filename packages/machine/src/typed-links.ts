@@ -1,5 +1,7 @@
-// The types with which `this.send<typeof machines>` and `this.effect<typeof machine>` check their arguments.
+// The types with which `this.send<typeof machines>` and `this.effect<typeof machine>` check their arguments, and so
+// does the `db` of a tenant.
 import type { Failure } from '@flotilla/machine-format';
+import type { Receiver } from './contexts.js';
 
 /** What these checks need of a machine's type. */
 export interface Linked {
@@ -10,7 +12,7 @@ export interface Linked {
 /** Parameters without a type take anything. */
 type Loose<Args extends unknown[]> = { [At in keyof Args]: [Args[At]] extends [never] ? unknown : Args[At] };
 
-type CommandArguments<Command> = Command extends (state: never, ...args: infer Args) => unknown ? Loose<Args> : never;
+type CommandArguments<Command> = Command extends (state: never, ...args: infer Args) => void ? Loose<Args> : never;
 
 /** The names of the commands that can be called with these arguments. They may ignore the last ones. */
 type Taking<Commands, Args extends unknown[]> = {
@@ -64,3 +66,17 @@ export type EffectCall<M extends Linked, Options, Effects = NonNullable<M['effec
       ]
     : never;
 }[keyof Effects];
+
+/** The arguments of `db.schedule` after the time, for each command. */
+export type TimerCall<M extends Linked> = {
+  [Name in keyof M['commands']]: [command: Name, ...args: CommandArguments<M['commands'][Name]>];
+}[keyof M['commands']];
+
+/** The arguments of `db.send`. Without the types of the receivers, it takes any message. */
+export type MessageTo<All, Own> = unknown extends All
+  ?
+      | [machine: string, key: string | undefined, command: string, ...args: unknown[]]
+      | [receiver: Receiver, command: string, ...args: unknown[]]
+  : All extends Record<keyof All, Linked>
+    ? ShortMessage<All> | LongMessage<All, string, Own extends Linked ? Own['commands'] : unknown>
+    : never;

@@ -1,5 +1,8 @@
 // What the commands and queries of a program see. `flotilla/sqlite` exports these types.
 
+import type { CommandContext, EffectOptions } from '@flotilla/machine';
+import type { EffectCall, Linked, MessageTo, TimerCall } from '@flotilla/machine/internal';
+
 /** What a column can hold. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
@@ -53,12 +56,45 @@ export interface DrizzleCursor {
   raw(): { toArray(): unknown[][] };
 }
 
-/** The database, as a command or a query sees it. It can be used only until that function returns. */
-export interface Database {
+/**
+ * The database, as a command or a query sees it. It can be used only until that function returns.
+ *
+ * With `Code`, the type of its own module, the names and arguments of timers and effects are checked. With `Receivers`,
+ * the types of other modules and machines by name, so are those of messages.
+ */
+export interface Database<Code = unknown, Receivers = unknown> {
   /** The key of the tenant, if it has one. */
   readonly key?: string | undefined;
   /** For a tenant: the subject of the caller's token. Undefined for a caller without one, who has all rights. */
   readonly caller?: string | undefined;
+  /** The time in ms since 1970. In the command of a timer, it is not before the timer's. */
+  readonly now: number;
+  /** The tenant or instance whose message runs this command; otherwise undefined. */
+  readonly sender?: CommandContext['sender'];
+  /** True in a `done` that gets undefined, since its effect's result was above 128 KiB or could not be read. */
+  readonly resultLost?: boolean;
+  /**
+   * Sets a timer, which runs a command of this tenant once, and not before a time: a Date, ms since 1970, or 0 for at
+   * once. Returns an id for `cancel`. Like all orders, it takes effect with the command's rows, or not at all.
+   */
+  schedule(
+    at: number | Date,
+    ...call: Code extends Linked ? TimerCall<Code> : [command: string, ...args: unknown[]]
+  ): string;
+  /** Cancels a timer or an effect of this tenant. Returns whether it had not ended yet. */
+  cancel(id: string | null | undefined): boolean;
+  /** Runs one of the `effects` at least once, after this command has committed. Returns its id, also for `cancel`. */
+  effect(...call: Code extends Linked ? EffectCall<Code, EffectOptions> : Parameters<CommandContext['effect']>): string;
+  /**
+   * Runs a command of another tenant or instance exactly once, after this command has committed, and after this
+   * tenant's earlier messages to it. Returns an id.
+   */
+  send(...message: MessageTo<Receivers, Code>): string;
+  /**
+   * Deletes the tenant with its timers when this command returns. Its effects and messages still run, without `done`
+   * and `failed`.
+   */
+  remove(): void;
   /** Takes one statement. Compiled statements are cached. */
   prepare<Row = Record<string, SqlValue>>(sql: string, options?: StatementOptions): Statement<Row>;
   /** Runs any number of statements without parameters. */
@@ -74,7 +110,7 @@ export type SqlFunctions = Readonly<Record<string, (db: Database, ...args: never
 
 /** Those functions as a program calls them. */
 export type SqlCalls<Functions extends SqlFunctions> = {
-  readonly [Name in keyof Functions]: Functions[Name] extends (db: Database, ...args: infer Args) => infer Result
+  readonly [Name in keyof Functions]: Functions[Name] extends (db: never, ...args: infer Args) => infer Result
     ? (...args: Args) => Promise<Result>
     : never;
 };

@@ -116,8 +116,9 @@ export class SqliteRunner implements TenantRunner {
     if (this.blocks || this.#pool === undefined)
       return this.#eventLoop.run(name, () => (watch?.checkBeforeRun(), this.#engine.run(order)));
     // Arguments are views of whole frames, which would be copied to the thread with them.
-    const requests = order.requests.map(({ caller, calls }) => ({
+    const requests = order.requests.map(({ caller, origin, calls }) => ({
       caller,
+      origin,
       calls: calls.map((call) => ({ name: call.name, args: new Uint8Array(call.args) })),
     }));
     return this.#pool.run({

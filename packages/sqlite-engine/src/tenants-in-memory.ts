@@ -1,4 +1,6 @@
+import { OrderBook } from '@flotilla/machine/internal';
 import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { checkTenantKey, PAGE_BYTES, RECURSION_MS, type SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from './connection/plain-connection.js';
 import type { Migration } from './migrations/migration-files.js';
@@ -17,15 +19,25 @@ import { checkTenantNames } from './tenant-definition.js';
 /** Runs a call when it is its turn. */
 type InTurn = (call: () => unknown) => Promise<unknown>;
 
-/** A database in memory for each tenant, for tests. Arguments and results are encoded as they are on a member. */
+/**
+ * A database in memory for each tenant, for tests. Arguments and results are encoded as they are on a member. Timers,
+ * effects and messages are checked, and never run.
+ */
 export class TenantsInMemory {
   readonly #functions: TenantFunctions;
   readonly #migrations: TenantMigrations;
   readonly #limit: SizeLimit;
+  readonly #effects: readonly string[];
+  #timersSet = 0;
   readonly #tenants = new Map<string, PlainConnection>();
 
-  constructor(functions: TenantFunctions, migrations: readonly Migration[], tenantBytesMax: number) {
+  constructor(
+    functions: TenantFunctions & { readonly effects?: object | undefined },
+    migrations: readonly Migration[],
+    tenantBytesMax: number,
+  ) {
     this.#functions = functions;
+    this.#effects = Object.keys(functions.effects ?? {});
     this.#migrations = new TenantMigrations(migrations);
     const pages = Math.floor(tenantBytesMax / PAGE_BYTES);
     this.#limit = { pages, quota: 'tenant', pagesAfterDelete: 2 * pages };
@@ -41,12 +53,31 @@ export class TenantsInMemory {
       async (...args: unknown[]): Promise<unknown> => {
         const isCommand = Object.hasOwn(commands, name);
         const recursionMs = isCommand ? RECURSION_MS.command : RECURSION_MS.query;
-        const call = { key, caller: undefined, call: callOf(name, args), recursionMs };
+        const given = callOf(name, args);
         return await inTurn(() => {
+          const nowMs = Math.floor(systemRuntime.wallClock());
+          const facts = {
+            nowMs,
+            timersSet: this.#timersSet,
+            effects: this.#effects,
+            waiting: new Map(),
+            knowsAll: true,
+          };
+          const book = new OrderBook(facts, commands, systemRuntime);
+          const call = {
+            key,
+            caller: undefined,
+            call: given,
+            recursionMs,
+            nowMs,
+            orders: isCommand ? { book, index: 0 } : undefined,
+          };
           const connection = this.#tenants.get(key) ?? migratedInMemory(this.#migrations, key);
           const outcome = isCommand ? this.#runCommand(connection, call) : runQuery(connection, queries, call);
-          if (isCommand && isReturned(outcome)) this.#tenants.set(key, connection);
-          else if (!this.#tenants.has(key)) connection.close();
+          this.#timersSet += book.orders.length;
+          if (isCommand && isReturned(outcome) && book.removesTenant) this.#tenants.delete(key);
+          else if (isCommand && isReturned(outcome)) this.#tenants.set(key, connection);
+          if (!this.#tenants.has(key)) connection.close();
           return settle(outcome);
         });
       };

@@ -8,7 +8,8 @@ import type { TenantsOptions } from './tenants/tenants-api.js';
 
 /**
  * Runs migrations, commands and queries in memory, for tests. It needs no folder and no port, and refuses what a member
- * would refuse. `of(key)` is a tenant. `of()` is the single database, or with `numGroups` the tenant without a key.
+ * would refuse. `of(key)` is a tenant. `of()` is the single database, or with `numGroups` the tenant without a key. It
+ * checks timers, effects and messages, but only `LocalCluster` runs them.
  *
  * @example
  * import { sqliteInMemory } from 'flotilla/sqlite';
@@ -22,7 +23,7 @@ import type { TenantsOptions } from './tenants/tenants-api.js';
  */
 export async function sqliteInMemory<Commands extends SqlFunctions, Queries extends SqlFunctions>(
   definition: Pick<SqliteDefinition<Commands, Queries>, 'migrations' | 'commands' | 'queries'> &
-    Partial<Pick<TenantsOptions<Commands, Queries>, 'numGroups' | 'tenantBytesMax'>>,
+    Partial<Pick<TenantsOptions<Commands, Queries>, 'numGroups' | 'tenantBytesMax' | 'effects'>>,
 ): Promise<SqliteInMemory<Commands, Queries>> {
   record('definition', definition);
   const { commands, queries = {} as Queries, numGroups, tenantBytesMax = TENANT_BYTES_DEFAULT } = definition;
@@ -35,7 +36,7 @@ export async function sqliteInMemory<Commands extends SqlFunctions, Queries exte
     numGroups === undefined
       ? new (await import('./single/replica/single-in-memory.js')).SingleInMemory(migrations)
       : undefined;
-  const tenants = new TenantsInMemory({ commands, queries }, migrations, tenantBytesMax);
+  const tenants = new TenantsInMemory({ commands, queries, effects: definition.effects }, migrations, tenantBytesMax);
   let isOpen = true;
   const stop = async (): Promise<void> => {
     if (isOpen) single?.close();

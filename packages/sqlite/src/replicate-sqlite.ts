@@ -43,7 +43,7 @@ export async function replicateSqlite<Commands extends SqlFunctions, Queries ext
   record('options', options);
   const given = options as Partial<TenantsOptions<Commands, Queries>>;
   if (given.numGroups !== undefined) return await replicateTenants(options as TenantsOptions<Commands, Queries>);
-  const misplaced = (['module', 'tenantBytesMax'] as const).find((name) => given[name] !== undefined);
+  const misplaced = (['module', 'tenantBytesMax', 'effects'] as const).find((name) => given[name] !== undefined);
   if (misplaced !== undefined) throw invalidConfig(misplaced, 'is for tenants, so give numGroups too');
   const { replicateSingle } = await import('./single/replicate-single.js');
   return await replicateSingle(options as SqliteOptions<Commands, Queries>);

@@ -19,9 +19,8 @@ import { ChangeProposer } from './leader/change-proposer.js';
 import { FollowedTenants } from './leader/followed-tenants.js';
 import { FreeSpace } from './leader/free-space.js';
 import { LeaderFitness } from './leader/leader-fitness.js';
-import type { Replicas } from './replica/replicas.js';
 import { type DatabaseOptions, ServedDatabase } from './served-database.js';
-import { groupOf, leads, type TenantMember } from './tenant-member.js';
+import { type DatabaseMember, groupOf, leads, type TenantMember } from './tenant-member.js';
 
 /** What a member that keeps files is made of. */
 export interface TenantOptions {
@@ -56,7 +55,12 @@ export class MemberTenants {
   readonly #stopping = new AbortController();
   readonly #unobserve: () => void;
 
-  constructor(node: ClusterNode, runtime: Runtime, replicas: Replicas, options: TenantOptions) {
+  constructor(
+    node: ClusterNode,
+    runtime: Runtime,
+    { replicas, work }: Pick<DatabaseMember, 'replicas' | 'work'>,
+    options: TenantOptions,
+  ) {
     this.#options = options;
     const member = (this.member = { node, runtime, disk: options.disk, replicas, signal: this.#stopping.signal });
     const mending = (this.mending = new Mending(member, (damage, failure) =>
@@ -69,6 +73,7 @@ export class MemberTenants {
       space,
       proposer: new ChangeProposer(member, space),
       requests: new DatabaseRequests(node),
+      work,
     };
     this.databases = new Map(
       [...options.databases].map(([name, each]) => [name, new ServedDatabase(member, shared, name, each)]),

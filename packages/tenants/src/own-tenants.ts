@@ -24,10 +24,10 @@ export function ownTenants<T extends TenantTypes>({ name, code, client, node, ga
     client,
     callerOf: (parts) => new ClientCaller(parts, { commands, queries, release: code.release.id, node }),
   });
-  const { follow, list, remove, migrateAll } = all;
+  const { find: _find, ...shared } = all;
   const of: typeof all.of = (...given) => {
     checkTenantKey(given[0]);
     return all.of(...given);
   };
-  return { of, follow, list, remove, migrateAll } as object as Tenants<T>;
+  return { ...shared, of } as object as Tenants<T>;
 }

@@ -3,6 +3,7 @@ import { Deploys } from './deploys/deploys.js';
 import type { JointVerdict } from './deploys/joint-verdict.js';
 import type { ClientSource, ReleaseState } from './deploys/release-check.js';
 import type { Mending } from './healing/mending.js';
+import { AcceptedWork } from './leader/accepted-work.js';
 import type { ChangeProposer } from './leader/change-proposer.js';
 import type { FreeSpace } from './leader/free-space.js';
 import type { Running } from './leader/jobs.js';
@@ -31,6 +32,7 @@ export interface SharedParts {
   readonly space: FreeSpace;
   readonly proposer: ChangeProposer;
   readonly requests: DatabaseRequests;
+  readonly work: DatabaseMember['work'];
 }
 
 /** The parts of a member that run one database. */
@@ -45,13 +47,21 @@ export class ServedDatabase implements RequestParts {
   readonly walks: MigrationWalks;
   readonly uploads: Uploads;
   readonly requests: TenantRequests;
+  readonly accepted: AcceptedWork;
   #isAnnounced = false;
 
   constructor(shared: TenantMember, parts: SharedParts, database: string, options: DatabaseOptions) {
     const { runner, scratch, tenantBytesMax } = options;
     const suitsOthers = (id: number): boolean =>
       [...parts.all()].every((each) => each === this || each.deploys.isServedBy(id));
-    const member = (this.member = { ...shared, database, runner, suitsOthers, requests: parts.requests });
+    const member = (this.member = {
+      ...shared,
+      database,
+      runner,
+      suitsOthers,
+      requests: parts.requests,
+      work: parts.work,
+    });
     this.runner = runner;
     this.code = new MemberCode(member, () => this.deploys.checkAccepted());
     this.deploys = new Deploys(member, this.code, scratch);
@@ -61,6 +71,11 @@ export class ServedDatabase implements RequestParts {
     this.walks = new MigrationWalks(member, this);
     this.uploads = new Uploads(member, parts.space, scratch, tenantBytesMax);
     this.requests = new TenantRequests(member, this);
+    this.accepted = new AcceptedWork(member, {
+      queues: this.queues,
+      runs: this.runs,
+      admit: (...calls) => this.requests.admit(...calls),
+    });
   }
 
   /** Resolves and rejects as `Deploys.start` does. */

@@ -13,7 +13,15 @@ import {
   type QueryRequest,
   type RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
-import { addressOf, decodeAnyBatch, type InstanceAddress, type machineHandlerOf } from '@flotilla/machine/internal';
+import {
+  addressOf,
+  decodeAnyBatch,
+  type InstanceAddress,
+  type machineHandlerOf,
+  type StoredInstance,
+  type TenantQueue,
+  type TenantWork,
+} from '@flotilla/machine/internal';
 import { keysInTenants, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
@@ -56,6 +64,7 @@ export class TenantHandler implements CallHandler {
     this.#options = options;
     this.#replicas = replicas;
     this.#machines = machines;
+    machines.tenants = { checkKey: (key) => void checkTenantKey(key), queueOf: (tenant) => this.#queueOf(tenant) };
     // The readiness also reports a refusal, so it must not become an unhandled rejection here.
     this.#accepted.promise.catch(() => undefined);
   }
@@ -66,10 +75,28 @@ export class TenantHandler implements CallHandler {
   }
 
   start(node: ClusterNode, runtime: Runtime): () => void {
-    const started = (this.started = new MemberTenants(node, runtime, this.#replicas, this.#options));
+    const started = (this.started = new MemberTenants(
+      node,
+      runtime,
+      { replicas: this.#replicas, work: this.#work },
+      this.#options,
+    ));
     registerMetrics(started);
     this.#accepted.resolve(started.checkReleases());
     return () => started.stop();
+  }
+
+  readonly #work = (): TenantWork => {
+    if (this.#machines.next === undefined) throw notReady('this member is starting');
+    return this.#machines.next.tenantWork;
+  };
+
+  #queueOf({ group, store, address }: StoredInstance): TenantQueue {
+    const { databases, first } = this.#tenants;
+    first.check(address.machine);
+    this.#machines.next?.machines.find(store, address);
+    const key = checkTenantKey(address.userKey, address.machine);
+    return (databases.get(address.machine) as ServedDatabase).accepted.queueOf({ group, key });
   }
 
   call(request: CallRequest): void {

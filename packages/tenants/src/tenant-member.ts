@@ -1,4 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import type { TenantWork } from '@flotilla/machine/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
@@ -24,6 +25,8 @@ export interface DatabaseMember extends TenantMember {
   /** Whether another member serves all other databases of this one at least as well. */
   readonly suitsOthers: (member: number) => boolean;
   readonly requests: DatabaseRequests;
+  /** @throws {FlotillaError} NotReady */
+  readonly work: () => TenantWork;
 }
 
 export function groupOf(node: ClusterNode, key: string): number {

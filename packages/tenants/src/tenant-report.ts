@@ -7,6 +7,7 @@ import type { ReleaseState } from './deploys/release-check.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
 import type { MemberTenants } from './member-tenants.js';
+import { setsTimers } from './orders/missing-timers.js';
 import type { Directory } from './replica/directory.js';
 import type { TenantReplica } from './replica/tenant-replica.js';
 import type { ServedDatabase } from './served-database.js';
@@ -90,6 +91,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     isDiskLow: space.isLow,
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: publicKeyOf(key), name, forMs: Math.round(now - since) })),
+    ...(served.some(({ deploys }) => setsTimers(deploys.own)) && { setsTimers: true }),
     ...(waitsFor !== undefined && { waitsFor }),
     ...(largeGroups.length > 0 && { largeGroups }),
   };

@@ -2,10 +2,17 @@ import { decode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
-import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
-import { type Batch, type Call, STATE_CALL } from '@flotilla/protocol/internal';
+import {
+  encodeReply,
+  failureOutcome,
+  noStateInTenants,
+  REMOVAL,
+  returned,
+  STALE_REPLY,
+} from '@flotilla/machine-format/internal';
+import { ANY_VERSION, type Batch, type Call, STATE_CALL } from '@flotilla/protocol/internal';
 import { type Deploys, needsNewerRelease, type NewerRelease } from './deploys/deploys.js';
-import { RELEASE_IDS_FROM } from './deploys/release.js';
+import { type MigrationList, RELEASE_IDS_FROM } from './deploys/release.js';
 import { tenantName } from './format/tenant-errors.js';
 import { refusalOf, resultOf } from './leader/batches.js';
 import type { RunQuery } from './leader/followed-tenants.js';
@@ -13,6 +20,7 @@ import { endingOnce, type ReadJob, readJobOf, type TenantAddress } from './leade
 import type { TenantQueues } from './leader/tenant-queues.js';
 import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
+import { instanceOf } from './leader/prepared-tenant.js';
 import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
@@ -42,9 +50,11 @@ export class TenantRequests {
   call(request: CallRequest, address: TenantAddress, batch: Batch): void {
     const { queues, runs, deploys } = this.#parts;
     const first = batch.calls[0] as Call;
-    const { question, caller } = batch;
+    const { question, caller, attempt } = batch;
     runs.checkLeads(address.group);
     if (question === 'tenant') return this.#order(request, address, first);
+    if (question === 'work' && caller === undefined)
+      return queues.write(address, { request: endingOnce(request), task: { kind: 'work', call: first } });
     if (question !== undefined && question !== 'kind') throw notForTenants();
     if (question === undefined && first.name === REMOVAL.name)
       return queues.write(address, { request: endingOnce(request), task: { kind: 'remove' } });
@@ -55,7 +65,7 @@ export class TenantRequests {
     const calls = refusedAt < 0 ? batch.calls : batch.calls.slice(0, refusedAt);
     queues.write(address, {
       request: endingOnce(request),
-      task: { kind: 'calls', caller, calls },
+      task: { kind: 'calls', caller, attempt, calls },
       given: newer?.given,
       isCancelled: request.isCancelled,
     });
@@ -79,10 +89,33 @@ export class TenantRequests {
           return request.answer(encodeReply(STALE_REPLY));
         return this.#runQuery(request, address, batch);
       case undefined:
-        return this.#runQuery(request, address, batch);
+        return this.#answersStaleAttempt(request, address, batch) ? undefined : this.#runQuery(request, address, batch);
       default:
         throw batch.question === 'state' ? noStateInTenants() : notForTenants();
     }
+  }
+
+  #answersStaleAttempt(request: QueryRequest, address: TenantAddress, { attempt }: Batch): boolean {
+    if (attempt === undefined) return false;
+    const [{ work }, replica] = [this.#parts.runs, this.#member.replicas.require(address.group)];
+    try {
+      work.checkAttempt(instanceOf({ ...address, replica }), attempt);
+      return false;
+    } catch (error) {
+      request.answer(failureOutcome(error));
+      return true;
+    }
+  }
+
+  /** See `AcceptedParts`. Any release may have set a timer or sent a message, so they need the newest. */
+  async admit(group: number, calls: readonly Call[]): Promise<{ count: number; given: MigrationList | undefined }> {
+    const { runs, deploys } = this.#parts;
+    runs.checkLeads(group);
+    const newer = deploys.newerFor(ANY_VERSION);
+    if (newer !== undefined) deploys.leaveTo(newer, group);
+    const refusedAt = calls.findIndex((call) => !this.#canRun('commands', call, newer));
+    if (refusedAt === 0) await this.#refuse(group, 'commands', calls[0] as Call, newer);
+    return { count: refusedAt < 0 ? calls.length : refusedAt, given: newer?.given };
   }
 
   /** Runs the query of a follower once. */
@@ -207,5 +240,5 @@ function unknownName(what: string, name: string): Error {
 }
 
 function notForTenants(): Error {
-  return invalidArgument('operation', 'tenants have commands and queries, but no indexes, timers or effects');
+  return invalidArgument('operation', 'a database has no indexes over its tenants');
 }

@@ -104,7 +104,7 @@ export interface ListWorkOptions extends ListInstancesOptions {
 
 /** What `show` tells of an instance. */
 export interface InstanceReport<State> {
-  /** As `follow` would yield it. */
+  /** As `follow` would yield it. That of a tenant is empty. */
   readonly state: State;
   /** The version of the machine in which the state is stored. */
   readonly version: number;

@@ -10,19 +10,24 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import {
+  decodeHead,
   decodeOutboxItem,
   decodeTimer,
   decodeTrace,
   decodeValue,
   failedTimerOf,
   FAILURES_SUFFIX,
+  type Head,
   keyWithSuffix,
   OUTBOX_PREFIX,
   type OutboxItem,
   publicItemOf,
   scheduledCommandOf,
+  TENANT_HEAD_FORMAT,
+  timeOfRecord,
   TIMER_PREFIX,
   TRACE_SUFFIX,
+  WORK_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import { callerPartsOf } from './caller-parts.js';
@@ -81,9 +86,13 @@ export async function showInstance(
       outboxOf(client, reader.range.key, options),
       client.get(reader.range.key + FAILURES_SUFFIX, readOptionsOf(options)),
     ]);
-    const head = headAmong(pairs, reader.range.key);
+    const record = pairs.get(reader.range.key)?.value;
+    const isTenant = record?.[0] === TENANT_HEAD_FORMAT;
+    const head = isTenant
+      ? await headOfTenant(client, reader.range.key, record, options)
+      : headAmong(pairs, reader.range.key);
     if (head.id === 0) return undefined;
-    const state = await reader.stateOf(pairs, options);
+    const state = isTenant ? {} : await reader.stateOf(pairs, options);
     if (state === undefined) continue;
     const timers = kvs.map((pair) => scheduledCommandOf(pair.keyText().slice(prefix.length), decodeTimer(pair.value)));
     const failedTimers = trace === undefined ? [] : decodeTrace(trace.value).map(failedTimerOf);
@@ -91,6 +100,21 @@ export async function showInstance(
     const { version, timeMs: changedAtMs, timers: timerCount } = head;
     return { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures };
   }
+}
+
+async function headOfTenant(
+  client: Keyspace,
+  key: string,
+  record: Uint8Array,
+  options: InstanceOptions,
+): Promise<Pick<Head, 'id' | 'version' | 'timeMs' | 'timers'>> {
+  const work = await client.get(key + WORK_SUFFIX, readOptionsOf(options));
+  return {
+    id: 1,
+    version: 1,
+    timeMs: timeOfRecord(record),
+    timers: work === undefined ? 0 : decodeHead(work.value, 0).timers,
+  };
 }
 
 async function outboxOf(client: Keyspace, headKey: string, options: InstanceOptions): Promise<OutboxItem[]> {

@@ -15,7 +15,7 @@ export type Tenants<T extends TenantTypes> = Pick<
     readonly commands: T['commands'];
     readonly queries: T extends { readonly queries: infer Queries extends object } ? Queries : Record<never, never>;
   }>,
-  'of' | 'list' | 'remove' | 'migrateAll'
+  'of' | 'list' | 'remove' | 'migrateAll' | 'show' | 'listWork' | 'retryWork' | 'dropWork'
 > & {
   /**
    * Yields the result of a query, and another whenever it differs. A token needs only the grant for that query. A slow

@@ -159,7 +159,12 @@ function CopyFrom({ api, database, act }: OfDatabase & { readonly act: Act }): V
     const query = { database, key, baseline: (form.get('baseline') as string) || undefined };
     const name = nameOf(key ?? null);
     if (!confirm(`Make ${printable(file.name)} ${name}? If that exists, it is replaced.`)) return;
-    act(`Copying to ${name}`, () => api.send('PUT', 'tenant', query, file).then(() => `Copied the file to ${name}.`));
+    act(`Copying to ${name}`, () =>
+      api.send('PUT', 'tenant', query, file).then(async (answer) => {
+        const { warning } = (await answer.json()) as { readonly warning?: string };
+        return `Copied the file to ${name}.${warning === undefined ? '' : ` Warning: ${printable(warning)}.`}`;
+      }),
+    );
   };
   return (
     <section class="card" aria-label="Copy in">

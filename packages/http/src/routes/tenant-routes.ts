@@ -115,12 +115,19 @@ const replace = route({
   takesFile: true,
   writes: 'in steps',
   keys: headOf,
-  answer: v.object({ received: described(v.string(), 'The size and the CRC-32C of the file.') }),
+  answer: v.object({
+    received: described(v.string(), 'The size and the CRC-32C of the file.'),
+    warning: optional(v.string(), 'Set if the tenant may lack timers.'),
+  }),
   async run(call) {
     const [tenants, { key, baseline = 0 }] = [tenantsFor(call, 'write'), call.input];
     const tag = new FileTag();
-    await tenants.replace(key, tag.passing(call.request.chunks?.(tenants.fileBytesMax) ?? []), baseline);
-    return jsonReply({ received: tag.text });
+    const warning = await tenants.replace(
+      key,
+      tag.passing(call.request.chunks?.(tenants.fileBytesMax) ?? []),
+      baseline,
+    );
+    return jsonReply({ received: tag.text, warning });
   },
   // The digest of a request does not cover a file, which is read only after that is recorded.
   async confirm(_visitor, first, repeat) {

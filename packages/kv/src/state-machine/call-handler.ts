@@ -128,6 +128,8 @@ export interface TenantsReport {
   readonly mended: number;
   /** From release 0.9: the groups that it leads whose tenants exceed the advised size. */
   readonly largeGroups?: readonly { readonly group: number; readonly bytes: number }[];
+  /** From release 0.9: whether the text of its commands shows that they set timers. */
+  readonly setsTimers?: true;
   /** From release 0.9: why the cluster cannot have its first tenant yet. */
   readonly waitsFor?: string;
   /** Whether its disk has no room for tenants to grow. */

@@ -187,7 +187,7 @@ export class MachineCode {
   }
 
   /** Throws what would keep a command from starting: this code lacks it, or cannot migrate the state for it. */
-  checkCanStart(state: InstanceState, version: number, name: string): void {
+  checkCanStart(state: InstanceState, version: number, { name }: Call): void {
     this.#function('commands', version, name);
     checkSize('the migrated state', this.stateIn(version, state).size, STATE_BYTES_MAX);
   }

@@ -50,12 +50,21 @@ export function suffixesFromTimers(store: KvStore, key: string, countMax: number
  */
 export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uint8Array {
   if (entry.yieldsToImport && isHeld(store, key)) throw heldByImport();
-  const isMissing = (suffix: string): boolean => store.latest(keyWithSuffix(key, suffix)) === undefined;
-  if (headForEntry(store, key).id !== entry.baseId || entry.staged.some(isMissing) || entry.deletes.some(isMissing)) {
+  if (headForEntry(store, key).id !== entry.baseId || lacksKeysFor(store, key, entry)) {
     if (entry.repliesIfStale) return encodeReply(STALE_REPLY);
     throw staleRun();
   }
   const reply = entry.staged.length === 0 ? entry.reply : takeReply(store, key, entry);
+  writeKeys(store, key, entry);
+  return reply;
+}
+
+export function lacksKeysFor(store: KvStore, key: string, { staged, deletes }: ChangeEntry): boolean {
+  const isMissing = (suffix: string): boolean => store.latest(keyWithSuffix(key, suffix)) === undefined;
+  return staged.some(isMissing) || deletes.some(isMissing);
+}
+
+export function writeKeys(store: KvStore, key: string, entry: ChangeEntry): void {
   for (const suffix of entry.deletes) deleteWithEntries(store, keyWithSuffix(key, suffix));
   if (entry.removesInstance) deleteKeys(store, key, key + END_SUFFIX);
   if (entry.keepOnly !== undefined) deleteKeys(store, `${key}/`, key + SAVE_DELETES_UNTIL, key + entry.keepOnly);
@@ -64,7 +73,6 @@ export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uin
     if (suffix === ENTRIES_SUFFIX) replaceEntries(store, key, value);
     else store.put(keyWithSuffix(key, isQueued ? suffix + positionOf(store.revision, at) : suffix), value, 0);
   }
-  return reply;
 }
 
 /** Sorts by the order of the log. Revisions rise through removals, splits and restores, so it never repeats. */
@@ -80,7 +88,7 @@ function takeReply(store: KvStore, key: string, { staged, reply }: ChangeEntry):
   return whole;
 }
 
-function deleteKeys(store: KvStore, low: string, high: string, keptPrefix?: string): void {
+export function deleteKeys(store: KvStore, low: string, high: string, keptPrefix?: string): void {
   const found = [];
   for (const [key] of store.ascending(low, 'live')) {
     if (key >= high) break;

@@ -71,7 +71,7 @@ type Origin = Partial<Pick<Circumstances, 'caller' | 'sender' | 'dueTimer' | 'ar
 export interface RunnerParts {
   readonly runtime: Runtime;
   readonly clock: CheckedClock;
-  readonly meter: RunMeter;
+  readonly meter: Pick<RunMeter, 'ran'>;
   readonly level: OutboxLevel;
   readonly post: Post;
   readonly tracing: Tracing;
@@ -79,15 +79,17 @@ export interface RunnerParts {
   readonly indexFailures: IndexFailurePrinter;
 }
 
+export type CommandCode = Pick<MachineCode, 'has' | 'command' | 'checkCanStart' | 'indexValuesOf'>;
+
 /** What the leader has decided about the next commands of an instance. */
 export interface Plan {
   readonly address: InstanceAddress;
-  readonly code: MachineCode;
+  readonly code: CommandCode;
   readonly changes: PendingChanges;
   readonly outbox: ProposedOutbox;
   /** The version in which they run. */
   readonly version: number;
-  readonly choice: CodeChoice;
+  readonly choice: Pick<CodeChoice, 'checkCommand'>;
   /** The error for a command that makes its instance grow, while the quota is full. */
   readonly quotaRefusal: FlotillaError | undefined;
   /** The committed effects and messages of the instance that have not ended. */
@@ -97,6 +99,8 @@ export interface Plan {
   readonly mayAppend: boolean;
   /** Whether a `done` or `failed` that throws becomes failed work. */
   readonly keepsFailedCommands: boolean;
+  /** Set if the commands have run already, so that their batch cannot end early. It hears of each that counts. */
+  readonly replayed?: (call: Call) => void;
 }
 
 /**
@@ -106,7 +110,7 @@ export interface Plan {
 export class BatchRunner {
   readonly #runtime: Runtime;
   readonly #clock: CheckedClock;
-  readonly #meter: RunMeter;
+  readonly #meter: RunnerParts['meter'];
   readonly #level: OutboxLevel;
   readonly #post: Post;
   readonly #tracing: Tracing;
@@ -127,7 +131,7 @@ export class BatchRunner {
   }
 
   *run(plan: Plan, batch: ReceivedBatch): Steps<Reply> {
-    const { code, changes, version } = plan;
+    const { code, version } = plan;
     if (batch.wantsBareOutcome === true) {
       const outcome = this.#outcome(plan, batch, batch.calls[0] as Call);
       if (outcome instanceof Error) throw outcome;
@@ -139,7 +143,7 @@ export class BatchRunner {
     for (const call of batch.calls) {
       if (outcomes.length > 0) {
         // As the first call of the next batch, an unknown command moves the group to a member that has it.
-        if (this.#mustEnd(changes, begun, bytes) || !code.has('commands', version, call.name)) break;
+        if (this.#mustEnd(plan, begun, bytes) || !code.has('commands', version, call.name)) break;
         yield;
       }
       const outcome = this.#outcome(plan, batch, call);
@@ -173,6 +177,7 @@ export class BatchRunner {
       checkOutbox(plan, run);
       if (needsRoom(plan, run)) throw plan.quotaRefusal as FlotillaError;
       changes.accept(run, circumstances.now);
+      plan.replayed?.(call);
       ({ outcome } = run);
     } catch (error) {
       span.fail(thrownBy(error));
@@ -191,7 +196,7 @@ export class BatchRunner {
     const failures: TimerFailure[] = [];
     let failedWork: FailedItem | undefined;
     for (const [at, [id, call]] of [...due].entries()) {
-      if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
+      if (at > 0 && (this.#mustEnd(plan, begun, 0) || !code.has('commands', version, call.name))) break;
       const context = plan.outbox.read(TRACE_CONTEXT_PREFIX + id);
       try {
         const wait = this.#runTimer(plan, id, context ? { ...call, trace: toOneByteString(context) } : call);
@@ -234,7 +239,7 @@ export class BatchRunner {
     const refusals: (Failure | undefined)[] = [];
     const thrown = new Map<StoredOutboxItem, unknown>();
     for (const [at, { item, call, sender, freedBytes, receipt }] of messages.entries()) {
-      if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
+      if (at > 0 && (this.#mustEnd(plan, begun, 0) || !code.has('commands', version, call.name))) break;
       let refusal: Failure | undefined;
       try {
         const origin = { sender, argumentsVersion: item.version };
@@ -255,7 +260,7 @@ export class BatchRunner {
   #runAccepted(plan: Plan, call: Call, origin: Origin, freedBytes = 0): Wait | undefined {
     const { address, code, changes, version } = plan;
     try {
-      code.checkCanStart(changes.state, version, call.name);
+      code.checkCanStart(changes.state, version, call);
     } catch (error) {
       return waitForCode(error);
     }
@@ -273,6 +278,7 @@ export class BatchRunner {
       if (wait === undefined) {
         changes.accept(run, circumstances.now);
         changes.growth -= freedBytes;
+        plan.replayed?.(call);
       }
       hasSucceeded = true;
       return wait;
@@ -294,7 +300,8 @@ export class BatchRunner {
     return outgoing === undefined || outgoing.count === 0 ? undefined : this.#level.demand();
   }
 
-  #mustEnd(changes: PendingChanges, begun: number, outcomeBytes: number): boolean {
+  #mustEnd({ changes, replayed }: Plan, begun: number, outcomeBytes: number): boolean {
+    if (replayed !== undefined) return changes.removesInstance;
     return (
       changes.removesInstance || outcomeBytes + changes.bytes >= BATCH_BYTES || this.#runtime.now() >= begun + BATCH_MS
     );

@@ -13,7 +13,6 @@ import {
   staleRun,
   type Steps,
   TIMER_PREFIX,
-  TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import type { BuildStep } from '../indexes/index-builds.js';
@@ -27,13 +26,13 @@ import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { workOrderOf } from '../outbox/work-orders.js';
+import type { CodeChoice } from '../replica/code-choice.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { TextAppends } from '../replica/text-appends.js';
 import type { Tracing } from '../replica/tracing.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
-import { traceWith } from '../timers/timer-trace.js';
 import { BatchRunner, type Message, type MessagesRun, type Plan, type RunnerParts } from './batch-runner.js';
 import { type Change, EntryProposals, operationOf, type OwnChange, type ProposalParts } from './entry-proposals.js';
 import { index } from './indexer.js';
@@ -72,7 +71,7 @@ export class Proposer {
       post: {
         newId: this.#newItemId,
         runner: parts.runner,
-        checkReceiver: (machine, command) => parts.machines.checkReceiver(machine, command),
+        checkReceiver: (...message) => parts.machines.checkReceiver(...message),
       },
     });
     this.#entries = new EntryProposals(parts);
@@ -145,7 +144,12 @@ export class Proposer {
     };
   }
 
-  #plan(group: number, pipeline: Pipeline, { code, choice }: Pick<Plan, 'code' | 'choice'>, caller?: string): Plan {
+  #plan(
+    group: number,
+    pipeline: Pipeline,
+    { code, choice }: Pick<Plan, 'code'> & { choice: CodeChoice },
+    caller?: string,
+  ): Plan {
     const { node, groups, members, outboxCount, appends } = this.#parts;
     const { address, state } = pipeline;
     members.noteStored(address.machine, state.current.version);
@@ -167,6 +171,8 @@ export class Proposer {
 
   /** Runs the first timers of an instance that are due at a time. Resolves once that is applied. */
   runTimers(group: number, store: KvStore, address: InstanceAddress, untilMs: number): Promise<TimersRun> {
+    const tenant = this.#parts.machines.tenantAt({ group, store, address });
+    if (tenant !== undefined) return tenant.runTimers(untilMs);
     return this.#entries.change(group, store, address, (pipeline) => this.#runTimers(group, pipeline, untilMs));
   }
 
@@ -178,10 +184,7 @@ export class Proposer {
     const plan = this.#planForAccepted(group, pipeline, first);
     const run = yield* this.#runner.runTimers(plan, due);
     const { changes } = plan;
-    if (run.failures.length > 0 && node.mayUse(FeatureLevel.timerTraces)) {
-      const value = traceWith(plan.outbox.read(TRACE_SUFFIX), run.failures, clock.nowMs());
-      changes.puts.push({ suffix: TRACE_SUFFIX, value });
-    }
+    if (node.mayUse(FeatureLevel.timerTraces)) plan.outbox.noteFailedTimers(run.failures, clock.nowMs());
     return [changes.timerChanges && changes, run];
   }
 
@@ -202,6 +205,8 @@ export class Proposer {
     messages: readonly Message[],
     beforeLog: () => Steps,
   ): Promise<MessagesRun> {
+    const tenant = this.#parts.machines.tenantAt({ group, store, address });
+    if (tenant !== undefined) return tenant.deliver(messages, beforeLog);
     return this.#entries.change(group, store, address, (pipeline) => this.#runMessages(group, pipeline, messages), {
       beforeLog,
     });
@@ -215,6 +220,8 @@ export class Proposer {
 
   /** Changes the mailbox of an instance without its code. A full quota does not hold that up. */
   edit<T>({ group, store, address }: StoredInstance, edit: (outbox: ProposedOutbox) => T): Promise<T> {
+    const tenant = this.#parts.machines.tenantAt({ group, store, address });
+    if (tenant !== undefined) return tenant.edit(edit);
     const outboxOf = this.#outboxOf;
     return this.#entries.change(group, store, address, function* (pipeline) {
       const outbox = outboxOf(pipeline);

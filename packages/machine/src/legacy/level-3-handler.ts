@@ -12,6 +12,7 @@ import type {
 } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { TenantRoute } from '../databases/tenant-route.js';
 import { addressOf, storedKeyOf } from '../instance/instance-address.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
 import { IN_ANY_CONTEXT } from '../replica/job-queues.js';
@@ -48,6 +49,8 @@ interface Running extends MemberNode {
  * rest.
  */
 export class Level3Handler implements CallHandler {
+  /** Set once the member keeps files. */
+  tenants: TenantRoute | undefined;
   readonly #machines: MachinesByName;
   readonly #options: TimerOptions;
   readonly #groups: KvGroups;
@@ -104,7 +107,14 @@ export class Level3Handler implements CallHandler {
   #tick(node: ClusterNode, runtime: Runtime): void {
     const peers = peersOf(node);
     if (peers === undefined) return;
-    this.#running ??= this.#partsOf({ node, peers, runtime, groups: this.#groups, machines: this.#machines });
+    this.#running ??= this.#partsOf({
+      node,
+      peers,
+      runtime,
+      groups: this.#groups,
+      machines: this.#machines,
+      tenants: () => this.tenants,
+    });
     const { handler, checks } = this.#running;
     handler.tick();
     if (node.mayUse(FeatureLevel.machineChanges)) {

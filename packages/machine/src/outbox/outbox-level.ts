@@ -11,7 +11,7 @@ type Level = typeof FeatureLevel.outboxes | typeof FeatureLevel.callsOfEffects |
 const FEATURES: Readonly<Record<Level, string>> = {
   [FeatureLevel.outboxes]: 'effects and messages',
   [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
-  [FeatureLevel.databases]: 'named databases, and keys beside tenants,',
+  [FeatureLevel.databases]: 'the timers, effects and messages of tenants, and keys beside them,',
 };
 
 /** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */

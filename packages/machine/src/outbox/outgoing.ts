@@ -50,7 +50,7 @@ const DEFAULTS = { attempts: 10, timeoutMs: 60_000 };
 export interface Post {
   readonly newId: () => string;
   /** @throws {FlotillaError} InvalidArgument if the members are known to lack the machine or its command */
-  readonly checkReceiver: (machine: string, command: string) => void;
+  readonly checkReceiver: (machine: string, command: string, key: string | undefined) => void;
   /** See `StoredOutboxItem.runner`. */
   readonly runner?: () => string;
 }
@@ -124,7 +124,7 @@ export class Outgoing {
     const { receiver, command, args } = messageOf(given);
     const { machine, key, failed } = receiver;
     const queue = queueOf(receiver);
-    this.#parts.post.checkReceiver(machine, command);
+    this.#parts.post.checkReceiver(machine, command, key);
     const id = this.#parts.post.newId();
     this.#add(queue, { id, name: command, args, to: { machine, key }, failed });
     return id;

@@ -15,13 +15,16 @@ import {
   storedCallOf,
   type StoredOutboxItem,
   TRACE_CONTEXT_PREFIX,
+  TRACE_SUFFIX,
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
 import { type AttemptName, type Call, IMPORTED_SUFFIX } from '@flotilla/protocol/internal';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import { candidateSuffixes, type Pipeline, proposedKey } from '../leader/pipelines.js';
+import type { TimerFailure } from '../timers/timer-failure.js';
 import { AT_ONCE } from '../timers/timer-index.js';
+import { traceWith } from '../timers/timer-trace.js';
 import { checkAttempt, isOrphan } from './attempt-fence.js';
 import { attemptOf, interrupted } from './effect-item.js';
 import { failuresWith, RECORD_SUFFIXES, type Revise, revisedRecords } from './failure-records.js';
@@ -162,6 +165,12 @@ export class ProposedOutbox {
   /** Sets the timer for a `done` or `failed`, and returns its id. */
   #tell({ id, name, args = [], version, resultLost = false }: StoredOutboxItem): string {
     return this.changes.setTimer(AT_ONCE, storedCallOf(name, args), version, { id, resultLost });
+  }
+
+  /** Adds timers to the record of those that have failed. */
+  noteFailedTimers(failures: readonly TimerFailure[], nowMs: number): void {
+    if (failures.length > 0)
+      this.changes.puts.push({ suffix: TRACE_SUFFIX, value: traceWith(this.read(TRACE_SUFFIX), failures, nowMs) });
   }
 
   /** Keeps a timer that has thrown as failed work, if it is a `done` or `failed`. */

@@ -8,6 +8,8 @@ import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { TenantRoute } from '../databases/tenant-route.js';
+import { TenantWork } from '../databases/tenant-work.js';
 import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
 import { IndexVersions } from '../indexes/index-versions.js';
@@ -21,7 +23,7 @@ import { addressOf, addressOfStored, machineOfStored, storedKeyOf } from '../ins
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import { applyEntry } from '../instance/stored-instance.js';
 import { Leadership } from '../leader/leadership.js';
-import { Proposer } from '../leader/proposer.js';
+import { Proposer, type ProposerParts } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
 import { type Outbox, outboxOf, type OutboxOptions } from '../outbox/outbox.js';
 import { OutboxLevel } from '../outbox/outbox-level.js';
@@ -63,6 +65,8 @@ export interface MemberNode {
   readonly runtime: Runtime;
   readonly groups: KvGroups;
   readonly machines: MachinesByName;
+  /** Undefined while the member keeps no files. */
+  readonly tenants: () => TenantRoute | undefined;
 }
 
 /** How the handler of cluster level 3 takes part. */
@@ -81,6 +85,7 @@ export class MachineHandler {
   readonly members: MemberCode;
   readonly machines: MachineTable;
   readonly proposer: Proposer;
+  readonly tenantWork: TenantWork;
   readonly timers: TimerKeeper;
   readonly followed: FollowedQueries;
   readonly outbox: Outbox;
@@ -109,7 +114,7 @@ export class MachineHandler {
       members,
       leadership,
       inOwnContext,
-      machines: (this.machines = new MachineTable(machines, members, leadership)),
+      machines: (this.machines = new MachineTable(machines, members, leadership, member.tenants)),
       committed: new CommittedStates(earlier.stateOf),
       jobs,
       walks: (this.#walks = new KeyWalks(jobs)),
@@ -125,11 +130,13 @@ export class MachineHandler {
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
-    this.proposer = new Proposer({
+    const proposing: ProposerParts = {
       ...parts,
       runner: () => this.outbox.attempts.runnerOfNewEffects,
       outboxCount: (...instance) => this.outbox.keeper.countOf(...instance),
-    });
+    };
+    this.proposer = new Proposer(proposing);
+    this.tenantWork = new TenantWork(proposing, machines);
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),

@@ -1,11 +1,14 @@
 import { invalidArgument, invalidConfig, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import { isDatabase } from '../database.js';
+import { isDatabase } from '../databases/database.js';
+import { isTenantAt } from '../databases/stored-work.js';
+import type { TenantQueue, TenantRoute } from '../databases/tenant-route.js';
 import { type InstanceAddress, STORED_PREFIX } from '../instance/instance-address.js';
 import { MachineCode } from '../instance/machine-code.js';
 import type { Leadership } from '../leader/leadership.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
+import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import type { MemberCode } from './member-code.js';
 
 /** Begins the keys of the default machine's instances in a `KvStore`. */
@@ -18,9 +21,16 @@ export class MachineTable {
   readonly #databases: ReadonlySet<string>;
   readonly #members: MemberCode;
   readonly #leadership: Leadership;
+  readonly #tenants: () => TenantRoute | undefined;
   #hasStrandedInstances = false;
 
-  constructor(machines: MachinesByName, members: MemberCode, leadership: Leadership) {
+  constructor(
+    machines: MachinesByName,
+    members: MemberCode,
+    leadership: Leadership,
+    tenants: () => TenantRoute | undefined,
+  ) {
+    this.#tenants = tenants;
     this.#codes = new Map([...machines].map(([name, machine]) => [name, new MachineCode(machine)]));
     this.names = [...machines.keys()];
     this.#databases = new Set(this.names.filter((name) => isDatabase(machines.get(name))));
@@ -58,12 +68,25 @@ export class MachineTable {
   }
 
   /** @throws {FlotillaError} InvalidArgument if no member is known to take such a message */
-  checkReceiver(machine: string, command: string): void {
-    if (this.#databases.has(machine)) throw takesNoMessages(machine);
+  checkReceiver(machine: string, command: string, key: string | undefined): void {
+    if (this.#databases.has(machine)) this.#tenants()?.checkKey(key);
     const code = this.#codes.get(machine);
     if (code === undefined && !this.#members.mayBeRun(machine)) throw this.#noMachine(machine);
     if (code?.hasInAnyVersion(command) !== false) return;
     throw invalidArgument('command', `the machine ${shown(machine)} has no command ${shown(command)}`);
+  }
+
+  /** Undefined for the instance of a typed machine. Throws as `require` does for a tenant whose database is missing. */
+  tenantAt(tenant: StoredInstance): TenantQueue | undefined {
+    const { group, store, address } = tenant;
+    if (this.#databases.has(address.machine)) {
+      const tenants = this.#tenants();
+      if (tenants === undefined) throw notReady('this member is starting');
+      return tenants.queueOf(tenant);
+    }
+    if (!isTenantAt(store, address.stored)) return undefined;
+    this.require(group, store, address);
+    throw invalidConfig('machines', `${shown(address.machine)} has tenants, so it cannot be a typed machine`);
   }
 
   #noMachine(machine: string): Error {
@@ -74,7 +97,8 @@ export class MachineTable {
   /** Like `find`. @throws {FlotillaError} NotReady if another member has the machine, and otherwise InvalidArgument */
   require(group: number, store: KvStore, address: InstanceAddress): MachineCode {
     const code = this.find(store, address);
-    if (this.#databases.has(address.machine)) throw takesNoMessages(address.machine);
+    if (this.#databases.has(address.machine))
+      throw invalidArgument('machine', `${shown(address.machine)} is a database`);
     if (code !== undefined) return code;
     const runners = this.#members.runnersOf(address.machine);
     this.#leadership.handOverTo(group, runners);
@@ -82,8 +106,4 @@ export class MachineTable {
       throw notReady(`no live member of group ${group} runs the machine ${shown(address.machine)}`);
     throw this.#noMachine(address.machine);
   }
-}
-
-function takesNoMessages(machine: string): Error {
-  return invalidArgument('machine', `${shown(machine)} is a database, which takes no messages`);
 }

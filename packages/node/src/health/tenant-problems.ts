@@ -7,7 +7,7 @@ import { groupList, type Problem, problem, timeText } from './problem.js';
 type Reported = TenantsReport & { readonly node: number };
 
 /** What the status shows of tenants. */
-export interface TenantTotals extends Pick<TenantsReport, 'count' | 'bytes' | 'unmigrated'> {
+export interface TenantTotals extends Pick<TenantsReport, 'count' | 'bytes' | 'unmigrated' | 'setsTimers'> {
   /** How many could not be migrated. */
   readonly failed: number;
   /** The members, grouped by their migrations and the state of their check. Those of release 0.8 are left out. */
@@ -46,6 +46,7 @@ function totalsOf(all: readonly Reported[]): TenantTotals {
     unmigrated: sum('unmigrated'),
     failed: named.size + unnamed,
     releases,
+    ...(all.some(({ setsTimers }) => setsTimers === true) && { setsTimers: true }),
   };
 }
 

@@ -12,6 +12,7 @@ import {
   checkTenantKey,
   factsOfTenant,
   rowsOfTenant,
+  setsTimers,
   tenantPage,
   UPLOAD_BYTES_PER_LIMIT,
   writeTenants,
@@ -69,7 +70,9 @@ export function servedDatabases(
         await writeFile(path, file, { mode: 0o600 }).catch((error: unknown) => {
           throw error instanceof Error && 'syscall' in error ? storageError('write', path, error) : error;
         });
-        await copyFileToTenant(parts, key, { path, baseline, scratch }, {});
+        const release = databases.get(name)?.runner.code.release;
+        const source = { path, baseline, scratch, setsTimers: release !== undefined && setsTimers(release) };
+        return (await copyFileToTenant(parts, key, source, {})).warning;
       } catch (error) {
         if (!isFlotillaError(error, 'InvalidArgument')) throw error;
         throw invalidArgument('body', error.details.reason.replaceAll(path, 'the file'));

@@ -18,6 +18,7 @@ import {
   PAGE_BYTES,
   replaceTenant,
   tenantName,
+  timerWarning,
 } from '@flotilla/tenants/internal';
 import { gunzipped } from '../files/gunzipped.js';
 
@@ -80,34 +81,51 @@ export interface TenantSource {
   readonly sourceKey?: string | undefined;
   /** For a backup: a folder with space for the tenant. */
   readonly scratch: string;
+  /** Whether its database is known to set timers. */
+  readonly setsTimers: boolean;
 }
 
-/** Resolves to the size of the tenant's file. Rejects with InvalidArgument if the source is unusable, or is in use. */
+/** A tenant that was copied in. */
+interface CopiedIn {
+  /** The size of its file. */
+  readonly bytes: number;
+  readonly warning: string | undefined;
+}
+
+/** Rejects with InvalidArgument if the source is unusable, or is in use. */
 export async function copyFileToTenant(
   parts: CallerParts,
   key: string,
   source: TenantSource,
   options: InstanceOptions,
-): Promise<number> {
+): Promise<CopiedIn> {
   const { path, sourceKey, scratch } = source;
   if (!(await onFile('read', path, () => isBackup(path)))) {
     if (sourceKey !== undefined)
       throw invalidArgument('sourceKey', `it names a tenant in a backup, and ${path} is none`);
-    return await sendDatabase(parts, key, source, options);
+    const warning = await timerWarning(parts.client, key, source.setsTimers);
+    return { bytes: await sendDatabase(parts, key, source, options), warning };
   }
   const wanted = sourceKey === undefined ? key : checkTenantKey(sourceKey, databaseOf(key));
   const extracted = join(scratch, `flotilla-tenant-${toHex(parts.runtime.randomBytes(8))}`);
   try {
-    await onFile('write', extracted, () =>
+    const timers = await onFile('write', extracted, () =>
       withFile(extracted, 'wx', async (file) => {
-        await extractTenant(backupParts(gunzipped(chunksOf(path, options.signal), path), path), path, wanted, {
-          write: (position, bytes) => writeAll(file, position, bytes),
-          resize: (size) => file.truncate(size),
-        });
+        const ids = await extractTenant(
+          backupParts(gunzipped(chunksOf(path, options.signal), path), path),
+          path,
+          wanted,
+          {
+            write: (position, bytes) => writeAll(file, position, bytes),
+            resize: (size) => file.truncate(size),
+          },
+        );
         await writeAll(file, NO_WAL.position, NO_WAL.bytes);
+        return ids;
       }),
     );
-    return await sendDatabase(parts, key, { path: extracted, baseline: 0 }, options);
+    const warning = await timerWarning(parts.client, key, timers);
+    return { bytes: await sendDatabase(parts, key, { path: extracted, baseline: 0 }, options), warning };
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidArgument') || !error.message.includes(extracted)) throw error;
     throw invalidArgument('path', error.details.reason.replaceAll(extracted, `the tenant in ${path}`));

@@ -15,7 +15,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import type { TenantCopies } from '@flotilla/machine';
-import { checkTenantKey, ownTenants, vacuumTenant } from '@flotilla/tenants/internal';
+import { checkTenantKey, ownTenants, setsTimers, vacuumTenant } from '@flotilla/tenants/internal';
 import type { EmbeddedServer } from '../embedded/embedded-server.js';
 import { parsePath } from '../files/parse-path.js';
 import type { StartedNode } from '../server/start-node.js';
@@ -70,8 +70,20 @@ export function tenantsOnMember(
         checkCopy(path, given, { baseline: WHOLE, sourceKey: TEXT });
         const { key, baseline = 0, sourceKey, ...wait } = given;
         await untilAccepted(wait);
-        const source = { path: resolve(parsePath(path, 'path')), baseline, sourceKey, scratch: files.scratch };
-        await copyFileToTenant(callerPartsOf(await client(wait)), checkTenantKey(key, name), source, wait);
+        const source = {
+          path: resolve(parsePath(path, 'path')),
+          baseline,
+          sourceKey,
+          scratch: files.scratch,
+          setsTimers: setsTimers(database.runner.code.release),
+        };
+        const { warning } = await copyFileToTenant(
+          callerPartsOf(await client(wait)),
+          checkTenantKey(key, name),
+          source,
+          wait,
+        );
+        if (warning !== undefined) process.emitWarning(warning, { code: 'FLOTILLA_TIMERS' });
       }),
   };
 }

@@ -1,5 +1,6 @@
 // The objects that a command or a query holds.
 import { checkOptions, check, FLAG, invalidArgument } from '@flotilla/errors/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
 import type {
@@ -26,6 +27,12 @@ export function databaseOf(run: FunctionRun): Database {
   const prepare = <Row>(sql: string, options?: StatementOptions): Statement<Row> =>
     new StatementHandle(run, sql, options);
   return {
+    now: Math.floor(systemRuntime.wallClock()),
+    schedule: cannotOrder,
+    cancel: cannotOrder,
+    effect: cannotOrder,
+    send: cannotOrder,
+    remove: cannotOrder,
     prepare,
     exec(script, ...values: unknown[]) {
       run.checkSql(script);
@@ -35,6 +42,10 @@ export function databaseOf(run: FunctionRun): Database {
     transactionSync: (work) => run.nested(work),
     sql: { exec: (sql, ...parameters) => cursorOf(prepare(sql, { returnArrays: true }), parameters) },
   };
+}
+
+function cannotOrder(): never {
+  throw invalidArgument('db', 'only the command of a tenant can schedule, cancel, order an effect, send or remove');
 }
 
 /** The parameters would be NULL. Without any, further arguments do no harm, as in `scripts.forEach(db.exec)`. */

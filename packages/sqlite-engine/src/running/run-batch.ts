@@ -1,5 +1,6 @@
+import { OrderBook } from '@flotilla/machine/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { PAGE_BYTES, type RunOrder } from '@flotilla/tenants/internal';
+import { PAGE_BYTES, type Run, type RunOrder } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { boundValues } from './bounded-rows.js';
 import { runTogether } from './shared-transaction.js';
@@ -21,43 +22,78 @@ export interface Batch {
   readonly callerReaders: Set<number> | undefined;
 }
 
-/** Returns the outcomes of the first calls, by request. @throws the failure of the connection */
-export function runBatch(connection: PlainConnection, batch: Batch): Uint8Array[][] {
-  const { order, functions, runtime, callerReaders } = batch;
-  const { kind, key, requests, limit, recursionMs } = order;
+/** What the first calls of a batch have done beside their writes. The outcomes are by request. */
+export type BatchResult = Pick<Run, 'outcomes' | 'recorded'>;
+
+/** @throws the failure of the connection */
+export function runBatch(connection: PlainConnection, batch: Batch): BatchResult {
+  const { order, functions, runtime } = batch;
+  const { kind, requests, limit, facts } = order;
   using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (order.record?.pages ?? 0)) : undefined;
-  const all = requests
-    .flatMap(({ caller, calls }) => calls.map((call) => ({ caller, call })))
+  const newBook = (): OrderBook | undefined => facts && new OrderBook(facts, functions.commands, runtime);
+  let book = newBook();
+  let calls = callsOf(batch, book);
+  let outcomes =
+    kind === 'commands'
+      ? runTogether(connection, functions.commands, calls, { limit, isLast: endOfBatch(runtime) })
+      : undefined;
+  if (outcomes === undefined) {
+    // The shared transaction was undone, and so are its orders.
+    if (book !== undefined && calls.length > 1) calls = callsOf(batch, (book = newBook()));
+    outcomes = runEach(connection, batch, calls);
+  }
+  const left = outcomes;
+  const recorded =
+    book !== undefined && book.orders.length + book.guesses.size > 0
+      ? { orders: book.orders, guesses: book.guesses }
+      : undefined;
+  return {
+    outcomes: requests.map((request) => left.splice(0, request.calls.length)).filter(({ length }) => length > 0),
+    recorded,
+  };
+}
+
+function callsOf(batch: Batch, book: OrderBook | undefined): TenantCall[] {
+  const { order, runtime, callerReaders } = batch;
+  const [{ key, requests, recursionMs }, nowMs] = [order, Math.floor(runtime.wallClock())];
+  return requests
+    .flatMap(({ caller, origin, calls }) => calls.map((call) => ({ caller, origin, call })))
     .slice(0, batch.callsMax)
-    .map(({ caller, call }, index): TenantCall => ({
+    .map(({ caller, origin, call }, index) => ({
       key,
       caller,
       call,
       recursionMs,
+      nowMs,
+      orders: book && { book, index, origin },
       begin: () => batch.begin(index),
       readsCaller: callerReaders && (() => void callerReaders.add(index)),
     }));
-  const runEach = (isLast = endOfBatch(runtime)): Uint8Array[] => {
-    const each = [];
-    for (const call of all) {
-      const outcome =
-        kind === 'commands'
-          ? runCommand(connection, functions.commands, call, limit)
-          : runQuery(connection, functions.queries, call);
-      each.push(outcome);
-      if (isLast(outcome)) break;
-    }
-    return each;
-  };
-  const together =
-    kind === 'commands' && runTogether(connection, functions.commands, all, { limit, isLast: endOfBatch(runtime) });
-  const outcomes = together || runEach();
-  return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
+}
+
+function runEach(
+  connection: PlainConnection,
+  { order, functions, runtime }: Batch,
+  calls: readonly TenantCall[],
+): Uint8Array[] {
+  const [outcomes, isLast] = [[] as Uint8Array[], endOfBatch(runtime)];
+  for (const [at, call] of calls.entries()) {
+    const outcome =
+      order.kind === 'commands'
+        ? runCommand(connection, functions.commands, call, order.limit)
+        : runQuery(connection, functions.queries, call);
+    outcomes.push(outcome);
+    if (isLast(outcome, calls[at + 1])) break;
+  }
+  return outcomes;
 }
 
 /** Tells for each outcome whether a batch that begins now ends with it. */
-function endOfBatch(runtime: Runtime): (outcome: Uint8Array) => boolean {
+function endOfBatch(runtime: Runtime): (outcome: Uint8Array, next: TenantCall | undefined) => boolean {
   const until = runtime.now() + BATCH.ms;
   let bytes = 0;
-  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || runtime.now() > until;
+  return ({ length }, next) =>
+    (bytes += length) > BATCH.outcomeBytes ||
+    runtime.now() > until ||
+    next?.orders?.book.takes(next.orders.origin) === false;
 }

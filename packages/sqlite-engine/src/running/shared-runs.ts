@@ -62,12 +62,12 @@ export class SharedRuns {
       const file = (this.#file ??= new SharedFile(this.#newPath()));
       if (!file.load(order, record, pagesMax)) return undefined;
       const begun = runtime.now();
-      const outcomes = runBatch(file.connection, batch);
+      const result = runBatch(file.connection, batch);
       // The function may have caught it.
       if (file.connection.failure !== undefined) throw file.connection.failure;
       const changed = order.kind === 'commands' ? file.takeChange() : undefined;
-      if (changed === undefined) return { ...NO_CHANGE, outcomes, runMs: runtime.now() - begun };
-      const run = { ...runOf(changed, () => undefined), outcomes };
+      if (changed === undefined) return { ...NO_CHANGE, ...result, runMs: runtime.now() - begun };
+      const run = { ...runOf(changed, () => undefined), ...result };
       if (!hasMoreChunks(run)) return run;
       this.#file = undefined;
       return { ...run, [Symbol.dispose]: () => file[Symbol.dispose]() };

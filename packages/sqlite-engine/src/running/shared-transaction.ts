@@ -18,17 +18,20 @@ export function runTogether(
   connection: PlainConnection,
   commands: SqlFunctions,
   calls: readonly TenantCall[],
-  { limit, isLast }: { readonly limit: SizeLimit; readonly isLast: (outcome: Uint8Array) => boolean },
+  {
+    limit,
+    isLast,
+  }: { readonly limit: SizeLimit; readonly isLast: (outcome: Uint8Array, next: TenantCall | undefined) => boolean },
 ): Uint8Array[] | undefined {
   // One command could otherwise mend the broken reference of another.
   if (calls.length < 2 || connection.ofSchema(mayDeferKeys) || pagesNearLimit(connection, limit) > 0) return undefined;
   connection.own('BEGIN');
   try {
     const outcomes = [];
-    for (const call of calls) {
+    for (const [at, call] of calls.entries()) {
       const outcome = outcomeOf(connection, commands, call);
       outcomes.push(outcome);
-      if (isLast(outcome)) break;
+      if (isLast(outcome, calls[at + 1])) break;
     }
     if (pagesNearLimit(connection, limit) === 0) {
       connection.watched(() => connection.compile('COMMIT').statement?.run());
@@ -44,11 +47,12 @@ export function runTogether(
 
 /** @throws what the command throws, unless there is nothing to undo */
 function outcomeOf(connection: PlainConnection, commands: SqlFunctions, call: TenantCall): Uint8Array {
-  const writes = new TenantWrites(connection, 'shared');
+  const writes = new TenantWrites(connection, 'shared', call.orders?.book);
   try {
     return returned(runFunctionOf(connection, commands, call, writes));
   } catch (error) {
     if (writes.hasTried || connection.failure !== undefined) throw error;
+    writes.undoOrders();
     return failureOutcome(error, call.caller);
   }
 }

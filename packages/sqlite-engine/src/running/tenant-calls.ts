@@ -1,6 +1,7 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { CommandOrigin, OrderBook } from '@flotilla/machine/internal';
 import { decodeValue, endlessCall, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -48,6 +49,12 @@ export interface TenantCall {
   readonly recursionMs: number;
   /** Called when it begins to run. The result tells whether it must stop. */
   readonly begin?: () => () => boolean;
+  /** For a query: `db.now`. */
+  readonly nowMs: number;
+  /** For a command. Without a book, it can order nothing. */
+  readonly orders?:
+    | { readonly book: OrderBook; readonly index: number; readonly origin?: CommandOrigin | undefined }
+    | undefined;
   /** Called whenever the function reads `db.caller`. */
   readonly readsCaller?: (() => void) | undefined;
 }
@@ -59,7 +66,7 @@ export function runCommand(
   given: TenantCall,
   limit: SizeLimit,
 ): Uint8Array {
-  const writes = new TenantWrites(connection, 'own');
+  const writes = new TenantWrites(connection, 'own', given.orders?.book);
   connection.own('BEGIN');
   try {
     const before = pagesNearLimit(connection, limit);
@@ -74,6 +81,7 @@ export function runCommand(
     if (connection.failure !== undefined) throw connection.failure;
     if (connection.native.isTransaction) connection.own('ROLLBACK');
     if (writes.hasChangedSchema) connection.forgetSchema();
+    writes.undoOrders();
     return failureOutcome(error, given.caller);
   }
 }
@@ -92,7 +100,7 @@ export function runQuery(connection: PlainConnection, queries: SqlFunctions, giv
 export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
-  { key, caller, call, recursionMs, begin, readsCaller }: TenantCall,
+  { key, caller, call, recursionMs, begin, readsCaller, nowMs, orders }: TenantCall,
   writes: CommandWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
@@ -112,7 +120,11 @@ export function runFunctionOf(
     if (stop !== undefined) throw stop;
   };
   const work = (db: Database): unknown => {
-    Object.assign(db, { key: publicKeyOf(key) ?? undefined, caller });
+    Object.assign(
+      db,
+      { key: publicKeyOf(key) ?? undefined, caller, now: nowMs },
+      orders?.book.begin(orders.index, orders.origin),
+    );
     if (readsCaller !== undefined) Object.defineProperty(db, 'caller', { get: () => (readsCaller(), caller) });
     return run.call(functions, db, ...(args as never[]));
   };
@@ -121,6 +133,8 @@ export function runFunctionOf(
     if (stop === undefined) return result;
   } catch (error) {
     if (stop === undefined) throw error;
+  } finally {
+    orders?.book.end();
   }
   // The function may have caught it, and Deno passes on only its message.
   throw stop;

@@ -102,7 +102,7 @@ export class TenantEngine {
     const empty = this.#empty.get(schema) ?? migratedInMemory(this.migrations, undefined, batch.order);
     this.#empty.set(schema, empty);
     const begun = this.#runtime.now();
-    return { ...NO_CHANGE, outcomes: runBatch(empty, batch), runMs: this.#runtime.now() - begun };
+    return { ...NO_CHANGE, ...runBatch(empty, batch), runMs: this.#runtime.now() - begun };
   }
 
   #closeEmpty(): void {
@@ -129,13 +129,13 @@ export class TenantEngine {
       const begun = this.#runtime.now();
       tenant.checkBeforeRun(begun);
       if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key), order);
-      const outcomes = runBatch(tenant.connection, batch);
+      const { outcomes, recorded } = runBatch(tenant.connection, batch);
       const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.
       const isLogged = record === undefined ? outcomes.flat().some(isReturned) : kind === 'commands' || mustMigrate;
       const changed = isLogged ? tenant.takeChange() : undefined;
       isSettled = changed === undefined;
-      if (changed === undefined) return { ...NO_CHANGE, outcomes, runMs, [Symbol.dispose]: end };
+      if (changed === undefined) return { ...NO_CHANGE, outcomes, recorded, runMs, [Symbol.dispose]: end };
       try {
         // Many short commands have not read much.
         tenant.checkAfterRun(runMs > 2 * BATCH.ms ? runMs : runMs / Math.max(1, outcomes.flat().length));
@@ -151,6 +151,7 @@ export class TenantEngine {
       return {
         ...run,
         outcomes,
+        recorded,
         [Symbol.dispose]() {
           run[Symbol.dispose]();
           end();

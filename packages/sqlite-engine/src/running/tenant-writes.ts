@@ -1,3 +1,4 @@
+import type { OrderBook } from '@flotilla/machine/internal';
 import { isBytes } from '@flotilla/errors/internal';
 import type { CommandWrites, Executed } from '../commands/function-run.js';
 import { checkHistory } from '../migrations/history-guard.js';
@@ -22,9 +23,15 @@ export class TenantWrites implements CommandWrites {
   hasTried: boolean = false;
   readonly #connection: PlainConnection;
   readonly #isShared: boolean;
+  readonly #book: OrderBook | undefined;
+  /** How many orders the book had before this command, and at each savepoint that is open. */
+  readonly #ordersBefore: number;
+  readonly #savepoints: { readonly name: string; readonly orders: number }[] = [];
 
   /** @param transaction One that is shared with other commands takes only changes of rows */
-  constructor(connection: PlainConnection, transaction: 'own' | 'shared') {
+  constructor(connection: PlainConnection, transaction: 'own' | 'shared', book?: OrderBook) {
+    this.#book = book;
+    this.#ordersBefore = book?.orders.length ?? 0;
     this.#isShared = transaction === 'shared';
     this.#connection = connection;
   }
@@ -42,13 +49,15 @@ export class TenantWrites implements CommandWrites {
     this.hasChangedSchema ||= kind === 'schema';
     connection.hasUndoneWrites ||= tokens[0] === 'rollback';
     try {
-      return connection.watched(() => {
+      const executed = connection.watched(() => {
         if (statement === undefined) return (connection.native.exec(write.sql), NOTHING);
         configure(statement, write, format);
         if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
         const values = argumentsOf(write);
         return { ...NOTHING, rows: hasFewRows(compiled) ? statement.all(...values) : boundedRows(statement, values) };
       });
+      if (kind === 'savepoint') this.#followSavepoint(tokens);
+      return executed;
     } catch (error) {
       connection.hasUndoneWrites = true;
       // After OR ROLLBACK, each further write would be committed by itself.
@@ -57,6 +66,26 @@ export class TenantWrites implements CommandWrites {
     } finally {
       if (kind === 'schema' || (this.hasChangedSchema && tokens[0] === 'rollback')) connection.forgetSchema();
     }
+  }
+
+  /**
+   * A rollback also undoes orders. A name stands for the last savepoint that has it (sqlite.org/lang_savepoint.html).
+   */
+  #followSavepoint(tokens: readonly string[]): void {
+    const [book, savepoints] = [this.#book, this.#savepoints];
+    const name = nameOf(tokens.findLast((token) => token !== ';'));
+    if (tokens[0] === 'savepoint') return void savepoints.push({ name, orders: book?.orders.length ?? 0 });
+    const at = savepoints.findLastIndex((each) => each.name === name);
+    const found = savepoints[at];
+    // The rows would be undone, and the orders would not.
+    if (found === undefined) throw (this.refusal = refused(tokens.join(' '), 'its savepoint is unknown'));
+    savepoints.length = tokens[0] === 'rollback' ? at + 1 : at;
+    if (tokens[0] === 'rollback') book?.undo(found.orders);
+  }
+
+  /** Call it when the command has failed. */
+  undoOrders(): void {
+    this.#book?.undo(this.#ordersBefore);
   }
 
   writesVirtualTable({ sql }: Compiled): boolean {

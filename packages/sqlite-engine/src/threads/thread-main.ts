@@ -34,11 +34,11 @@ async function serve(settings: ThreadSettings): Promise<void> {
   };
   let open: EngineRun | undefined;
   const begin = (run: EngineRun, order?: RunOrder): void => {
-    const { outcomes, first, writtenPages, runMs, callerReaders } = run;
+    const { outcomes, first, writtenPages, runMs, callerReaders, recorded } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
     const isKept = order !== undefined && (open === run || engine.isOpen(order));
-    answer({ value: { outcomes, first, writtenPages, runMs, callerReaders, isKept } }, first);
+    answer({ value: { outcomes, first, writtenPages, runMs, callerReaders, recorded, isKept } }, first);
   };
   port.on('message', (message: Question | Notice) => {
     if (message.kind === 'release') {

@@ -45,7 +45,10 @@ export interface Names {
   readonly digest: string | undefined;
 }
 
-export interface RunAnswer extends Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs' | 'callerReaders'> {
+export interface RunAnswer extends Pick<
+  Run,
+  'outcomes' | 'first' | 'writtenPages' | 'runMs' | 'callerReaders' | 'recorded'
+> {
   /** Whether the thread may keep the tenant open. */
   readonly isKept: boolean;
 }

@@ -54,7 +54,7 @@ export function defineDatabase<Commands extends SqlFunctions, Queries extends Sq
       return (scratch, share) => new SqliteRunner({ ...settings, scratch: `${scratch}/`, share });
     },
   };
-  return databaseMachine(code, source) as DefinedDatabase<Commands, Queries>;
+  return databaseMachine({ ...code, effects: definition.effects }, source) as DefinedDatabase<Commands, Queries>;
 }
 
 /** @throws {FlotillaError} InvalidArgument */

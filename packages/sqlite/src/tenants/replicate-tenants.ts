@@ -19,7 +19,15 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
 ): Promise<TenantsMember<Commands, Queries>> {
   for (const [name, reason] of Object.entries(OF_OTHER_FORMS))
     if ((options as unknown as Record<string, unknown>)[name] !== undefined) throw invalidConfig(name, reason);
-  const { migrations: _1, commands: _2, queries: _3, module: _4, tenantBytesMax: _5, ...ofServer } = options;
+  const {
+    migrations: _1,
+    commands: _2,
+    queries: _3,
+    module: _4,
+    tenantBytesMax: _5,
+    effects: _6,
+    ...ofServer
+  } = options;
   const history = { historyVersions: TENANT_HISTORY.versions, historyBytes: TENANT_HISTORY.bytes };
   const member: object = await replicateMachines({ ...history, ...ofServer, machine: defineDatabase(options) });
   return member as TenantsMember<Commands, Queries>;

@@ -1,5 +1,6 @@
 import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
-import type { Machine, Member, TenantCopies } from '@flotilla/machine';
+import type { EffectContext, Machine, Member, TenantCopies } from '@flotilla/machine';
+import type { Effects } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import type { SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
@@ -10,6 +11,13 @@ export interface DatabaseDefinition<Commands extends SqlFunctions, Queries exten
   SqliteDefinition<Commands, Queries>,
   'migrations' | 'commands' | 'queries'
 > {
+  /**
+   * Asynchronous functions that commands order with `db.effect`. They run on the event loop, and may call their tenant
+   * as `this.instance`.
+   */
+  readonly effects?:
+    | (Effects & ThisType<EffectContext & { readonly instance: SqlCalls<Commands> & SqlCalls<Queries> }>)
+    | undefined;
   /**
    * The module that exports `commands` and `queries`, as a URL or a path. With it, they run in threads, and a slow one
    * delays only its own tenant. Without it, they run on the event loop.

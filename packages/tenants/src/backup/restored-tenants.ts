@@ -60,10 +60,14 @@ export function restoredTenants(
   }
   async function* keptPairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
     pairs.sort((one, other) => compare(one.key, other.key));
+    /** The record of a tenant that the backup lacks. Its timers follow, and would create it anew. */
+    let lacked: string | undefined;
     yield pairs.flatMap((pair) => {
       const key = toOneByteString(pair.key);
+      if (lacked !== undefined && key.startsWith(lacked)) return [];
       const isRecord = recordIn(pair.value) !== undefined && tenantOfStoredKey(key) !== undefined;
       const value = isRecord ? records.get(key) : pair.value;
+      if (value === undefined) lacked = key;
       return value === undefined ? [] : [{ ...pair, value }];
     });
   }

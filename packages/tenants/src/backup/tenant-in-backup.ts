@@ -1,10 +1,12 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { BackupPart } from '@flotilla/kv/internal/backup';
+import { TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import { toOneByteString } from '@flotilla/protocol/internal';
 import { noteChecksums } from '../files/received-file.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
 import { tenantName } from '../format/tenant-errors.js';
-import { decodeRecord } from '../format/tenant-record.js';
+import { decodeRecord, storedKeyOfTenant } from '../format/tenant-record.js';
 
 /** Where the pages of a tenant go. */
 export interface PageTarget {
@@ -13,8 +15,8 @@ export interface PageTarget {
 }
 
 /**
- * Writes the file of one tenant. It reads the whole backup, since a later part may replace an earlier one. Rejects with
- * InvalidArgument if the backup lacks the tenant, and with StorageCorrupt.
+ * Writes the file of one tenant, and resolves to the ids of its timers. It reads the whole backup, since a later part
+ * may replace an earlier one. Rejects with InvalidArgument if the backup lacks the tenant, and with StorageCorrupt.
  *
  * @param name That of the backup, for errors
  */
@@ -23,12 +25,20 @@ export async function extractTenant(
   name: string,
   key: string,
   target: PageTarget,
-): Promise<void> {
+): Promise<readonly string[]> {
+  const timerPrefix = storedKeyOfTenant(key) + TIMER_PREFIX;
+  let timers: string[] = [];
   let state: 'missing' | 'begun' | 'whole' | 'damaged' = 'missing';
   let [group, ownGroup, checksums] = [0, -1, new PageChecksums()];
   for await (const part of parts) {
     if (part.kind === 'group') ({ group } = part);
-    if (part.kind === 'head' || (part.kind === 'group' && group === ownGroup)) state = 'missing';
+    if (part.kind === 'head' || (part.kind === 'group' && group === ownGroup)) [state, timers] = ['missing', []];
+    for (const pair of part.kind === 'pairs' ? part.pairs : []) {
+      const stored = toOneByteString(pair.key);
+      if (!stored.startsWith(timerPrefix)) continue;
+      timers.push(stored.slice(timerPrefix.length));
+      ownGroup = group;
+    }
     if (part.kind !== 'tenant') continue;
     const { block } = part;
     if ((block.kind === 'begin' || block.kind === 'damaged') && block.key === key) {
@@ -44,7 +54,7 @@ export async function extractTenant(
       await target.resize(pages * PAGE_BYTES);
     } else state = 'missing';
   }
-  if (state === 'whole') return;
+  if (state === 'whole') return timers;
   if (state !== 'damaged') throw invalidArgument('key', `${tenantName(key)} is not in the backup ${name}`);
   const reason = `it has no good copy of ${tenantName(key)}`;
   throw new FlotillaError('StorageCorrupt', {

@@ -68,6 +68,12 @@ async function diskWithCheckpoint(database = 'default') {
   return disk;
 }
 
+test('an entry with changed keys keeps its bytes', () => {
+  const entry = { kind: 'confirm', key, base: 5, work: changes } as const;
+  expect(toHex(encodeEntry(entry))).toMatchInlineSnapshot(`"f2020102f10002c3a905"`);
+  expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
+});
+
 test('a checkpoint with a named database keeps its bytes', async () => {
   expect(toHex((await diskWithCheckpoint('team')).files.get('g/checkpoint')!)).toMatchInlineSnapshot(
     `"43b19d980202010201047465616d020101010102c3a90501090101000108ff7465616d2fc3a9040102"`,

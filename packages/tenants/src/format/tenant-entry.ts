@@ -1,16 +1,20 @@
 // The commands in the log of a group with tenants. All others are those of its store.
-import { type Codec, decode, encode, prefixed, rest, u8, union, varint } from '@flotilla/bytes/internal';
+import { blob, type Codec, decode, encode, prefixed, rest, struct, u8, union, varint } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { QUALIFIED_KEY } from '@flotilla/protocol/internal';
 import { RECORD, type TenantRecord } from './tenant-record.js';
 
 /** The first byte. A store would take it for the version of a command, and stop. */
 const FORMAT = 0xf1;
+/** From level 9. The changed keys follow with their length, and then an entry of the first format. */
+const FORMAT_WITH_WORK = 0xf2;
 
 /** What an entry was computed from: the version of the tenant's record, or 0. It applies only if that still holds. */
 interface Based {
   readonly key: string;
   readonly base: number;
+  /** What it does to the timers and the mailbox of its tenant. See `writerOfWork`. */
+  readonly work?: Uint8Array | undefined;
 }
 
 /** A new content of the file. */
@@ -59,15 +63,21 @@ const ENTRY: Codec<TenantEntry> = prefixed(
   }),
 );
 
+const WITH_WORK = prefixed(u8, FORMAT_WITH_WORK, 'unknown format', struct({ work: blob(), entry: ENTRY }));
+
 export function encodeEntry(entry: TenantEntry): Uint8Array {
-  return encode(ENTRY, entry);
+  const { work } = entry as Partial<Based>;
+  return work === undefined ? encode(ENTRY, entry) : encode(WITH_WORK, { work, entry });
 }
 
 export function isTenantEntry(bytes: Uint8Array): boolean {
-  return bytes[0] === FORMAT;
+  return bytes[0] === FORMAT || bytes[0] === FORMAT_WITH_WORK;
 }
 
 /** @throws {FlotillaError} MalformedFrame */
 export function decodeEntry(bytes: Uint8Array): TenantEntry {
-  return decode(ENTRY, bytes, malformed('the entry of a tenant'));
+  const invalid = malformed('the entry of a tenant');
+  if (bytes[0] !== FORMAT_WITH_WORK) return decode(ENTRY, bytes, invalid);
+  const { work, entry } = decode(WITH_WORK, bytes, invalid);
+  return { ...entry, work } as TenantEntry;
 }

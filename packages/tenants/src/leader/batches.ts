@@ -7,10 +7,11 @@ import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
 import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
-import { notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
-import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
-import type { CallsOfRequest, MigrationOrder } from './runner.js';
+import { type CallsOfCaller, notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
+import { changedMeanwhile, instanceOf, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
+import type { MigrationOrder } from './runner.js';
 import type { Ran, TenantRuns } from './tenant-runs.js';
+import { type Commands, runBothPasses } from './two-passes.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
 const REFUSALS: readonly ErrorCode[] = [
@@ -73,7 +74,7 @@ export async function runWrites(
       const session = fresh[at]?.request.session;
       return session === undefined ? [] : [{ ...session, command }];
     });
-    if (!(await ran.log(requests))) return [...fresh, ...repeats];
+    if (!(await ran.log({ requests }))) return [...fresh, ...repeats];
     for (const [at, result] of results.entries()) fresh[at]?.request.answer(okResult(result));
     return [...fresh.slice(results.length), ...repeats];
   };
@@ -85,7 +86,7 @@ export async function runWrites(
     return await runAndLog(runs, tenant, fresh, { log, unended });
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
-    return await log(entryAlone(runs, tenant, 'confirm', [[refusalOf(error)]]));
+    return await log(runs.withoutChange(tenant, 'confirm', [[refusalOf(error)]]));
   }
 }
 
@@ -102,16 +103,14 @@ async function runAndLog<T>(
     callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
     return await log(ran);
   } catch (error) {
-    if (callsRun < 2 || !isFlotillaError(error, 'QuotaExceeded') || error.outcome === 'unknown') throw error;
+    if (callsRun < 2 || !lacksSpace(error)) throw error;
   }
-  const first = jobs[0] as WriteJob;
-  const { caller, calls } = first.task as CallsOfRequest;
-  using alone = await runs.command(
-    tenant,
-    [{ ...first, task: { kind: 'calls', caller, calls: calls.slice(0, 1) } }],
-    unended,
-  );
+  using alone = await runCalls(runs, tenant, { jobs, unended, callsMax: 1 });
   return await log(alone);
+}
+
+export function lacksSpace(error: unknown): boolean {
+  return isFlotillaError(error, 'QuotaExceeded') && error.outcome !== 'unknown';
 }
 
 async function runTasks(
@@ -121,14 +120,36 @@ async function runTasks(
   unended: Unended,
 ): Promise<Ran> {
   const { task } = jobs[0] as WriteJob;
-  if (task.kind === 'calls') return await runs.command(tenant, jobs, unended);
+  if (task.kind === 'calls') return await runCalls(runs, tenant, { jobs, unended, callsMax: Infinity });
+  if (task.kind === 'work') {
+    const { result, work } = runs.work.order(instanceOf(tenant), task.call);
+    return withWork(runs.withoutChange(tenant, 'confirm', [[returned(result)]]), work);
+  }
   if (task.kind === 'replace') {
     const { path, baseline } = task;
     return { ...(await runs.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
   }
   const exists = tenant.record !== undefined;
   if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(tenant)), outcomes: [[returned(true)]] };
-  return entryAlone(runs, tenant, exists ? 'remove' : 'confirm', [[returned(exists)]]);
+  return runs.withoutChange(tenant, 'remove', [[returned(exists)]]);
+}
+
+async function runCalls(
+  runs: TenantRuns,
+  tenant: PreparedTenant,
+  given: Pick<Commands<unknown>, 'jobs' | 'unended' | 'callsMax'>,
+): Promise<Ran> {
+  const requests = given.jobs.map(({ task }) => task as CallsOfCaller);
+  const ran = await runBothPasses(runs, tenant, {
+    ...given,
+    alwaysReplays: requests.some(({ attempt }) => attempt !== undefined),
+    replay: (batch) => runs.work.replayCalls(instanceOf(tenant), batch, requests),
+  });
+  return ran.replayed === undefined ? ran : withWork({ ...ran, outcomes: ran.replayed.result }, ran.replayed.work);
+}
+
+function withWork(ran: Ran, work: Uint8Array | undefined): Ran {
+  return { ...ran, log: (payload) => ran.log({ ...payload, work }) };
 }
 
 /** The most migrations that any of the jobs needs. */
@@ -138,19 +159,6 @@ export function givenFor(jobs: readonly Pick<MigrationOrder, 'given'>[]): Migrat
     (most, { given }) => (countOf(given) > countOf(most) ? given : most),
     undefined,
   );
-}
-
-function entryAlone(
-  { proposer }: TenantRuns,
-  { group, key, record }: PreparedTenant,
-  kind: 'confirm' | 'remove',
-  outcomes: Ran['outcomes'],
-): Ran {
-  return {
-    outcomes,
-    log: (requests) => proposer.propose(group, { kind, key, base: record?.version ?? 0 }, requests),
-    [Symbol.dispose]: () => undefined,
-  };
 }
 
 /** Answers the requests whose sessions have a result. A repeat of one that is still to run waits for the next batch. */

@@ -2,6 +2,7 @@ import { decodeSessionResult } from '@flotilla/cluster';
 import { encodeJointEnvelope } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import type { Steps } from '@flotilla/machine-format/internal';
 import { delay } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { Chunk, FileShape } from '../format/change-encoder.js';
@@ -32,6 +33,15 @@ export interface PlannedChange {
   readonly with: (after: FileShape) => Change;
 }
 
+/** What an entry carries beside the change of its file. */
+export interface Payload {
+  readonly requests?: readonly SessionCommand[];
+  /** See `TenantEntry`. */
+  readonly work?: Uint8Array | undefined;
+  /** Its steps end right before each attempt to log the entry. */
+  readonly beforeLog?: (() => Steps) | undefined;
+}
+
 /** Logs the entries of tenants. Its errors say whether the requests that an entry holds may be applied. */
 export class ChangeProposer {
   readonly #member: TenantMember;
@@ -45,22 +55,22 @@ export class ChangeProposer {
   }
 
   /** Resolves to false if the entry was computed from another state, or if one of the requests was not new. */
-  async propose(group: number, entry: TenantEntry, requests: readonly SessionCommand[] = []): Promise<boolean> {
-    return (await this.#submit(group, entry, requests)) !== undefined;
+  async propose(group: number, entry: TenantEntry, payload: Payload = {}): Promise<boolean> {
+    return (await this.#submit(group, entry, payload)) !== undefined;
   }
 
   /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */
-  async commit(change: PlannedChange, first: Chunk, run: Run, requests: readonly SessionCommand[]): Promise<boolean> {
+  async commit(change: PlannedChange, first: Chunk, run: Run, payload: Payload): Promise<boolean> {
     this.#space.logged(first.changes.length);
     if (first.after !== undefined) {
       const entry: TenantEntry = { kind: 'change', ...change.with(first.after), changes: first.changes };
-      return await this.#groupCommit.join(change.group, () => this.propose(change.group, entry, requests));
+      return await this.#groupCommit.join(change.group, () => this.propose(change.group, entry, payload));
     }
     using space = new SpaceReservation(this.#space, change.group, run.writtenPages * PAGE_BYTES);
     const { chunks, after } = await this.#stage(change, first, run, space).catch((error: unknown) => {
       throw withOutcome(toFlotillaError(error), 'definite');
     });
-    return await this.propose(change.group, { kind: 'commit', ...change.with(after), chunks }, requests);
+    return await this.propose(change.group, { kind: 'commit', ...change.with(after), chunks }, payload);
   }
 
   /** Has all replicas write the rest of a committed large change into its tenant. */
@@ -84,7 +94,7 @@ export class ChangeProposer {
     for (let [chunk, next] = [0, first]; ; chunk++) {
       const { changes, after } = next;
       // The next chunk is computed while this one is on its way.
-      const staging = this.#submit(group, { kind: 'stage', key, version, chunk, changes }, []);
+      const staging = this.#submit(group, { kind: 'stage', key, version, chunk, changes }, {});
       const computing = after === undefined ? run.nextChunk() : Promise.resolve(next);
       await Promise.allSettled([staging, computing]);
       const index = await staging;
@@ -109,10 +119,18 @@ export class ChangeProposer {
   }
 
   /** Resolves to the index of the entry; to undefined if it has changed nothing. */
-  async #submit(group: number, entry: TenantEntry, requests: readonly SessionCommand[]): Promise<number | undefined> {
+  async #submit(
+    group: number,
+    entry: TenantEntry,
+    { requests = [], work, beforeLog }: Payload,
+  ): Promise<number | undefined> {
     const { node, runtime, signal } = this.#member;
-    const bytes = encodeJointEnvelope({ requests, command: encodeEntry(entry) });
+    const bytes = encodeJointEnvelope({
+      requests,
+      command: encodeEntry(work === undefined ? entry : ({ ...entry, work } as TenantEntry)),
+    });
     for (;;) {
+      for (const step of beforeLog?.() ?? []) await step;
       try {
         const [index, result] = await new Promise<[number, Uint8Array]>((resolve, reject) => {
           node.submit(

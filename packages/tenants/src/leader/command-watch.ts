@@ -36,11 +36,11 @@ export class CommandWatch implements RunWatch {
     this.#others = others;
     const requests: CallsOfRequest[] = (this.requests = []);
     for (const job of jobs) {
-      const { caller, calls: all } = job.task as CallsOfRequest;
+      const { caller, origin, calls: all } = job.task as CallsOfRequest;
       const refusedAt = all.findIndex((call) => stuck.refusalOf(key, call) !== undefined);
       if (refusedAt === 0 && requests.length === 0) throw stuck.refusalOf(key, all[0] as Call) as Error;
       const calls = refusedAt < 0 ? all : all.slice(0, refusedAt);
-      if (calls.length > 0) requests.push({ caller, calls });
+      if (calls.length > 0) requests.push({ caller, origin, calls });
       for (const call of calls) this.#calls.push({ job, call });
       if (refusedAt >= 0) break;
     }

@@ -1,6 +1,6 @@
 // What waits in the queue of a tenant.
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
-import type { Call } from '@flotilla/protocol/internal';
+import type { AttemptName, Call } from '@flotilla/protocol/internal';
 import type { CallsOfRequest, LoadOrder, MigrationOrder, Run } from './runner.js';
 
 /** A query, or without calls the order to bring the tenant up to date. */
@@ -28,8 +28,15 @@ export function notesOf(run: Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'>, 
   return { hasReadCaller: run.callerReaders?.includes(at) !== false, ms: (run.runMs ?? 0) / run.outcomes.length };
 }
 
+export interface CallsOfCaller extends CallsOfRequest {
+  /** Set if an effect makes them. */
+  readonly attempt?: AttemptName | undefined;
+}
+
 export type Task =
-  | ({ readonly kind: 'calls' } & CallsOfRequest)
+  | ({ readonly kind: 'calls' } & CallsOfCaller)
+  /** An operator retries or drops an effect or a message. */
+  | { readonly kind: 'work'; readonly call: Call }
   | { readonly kind: 'remove' }
   | { readonly kind: 'vacuum' }
   | ({ readonly kind: 'replace' } & Pick<LoadOrder, 'path' | 'baseline'>);
@@ -40,6 +47,14 @@ export interface WriteJob extends Pick<MigrationOrder, 'given'> {
   readonly task: Task;
   /** See `CallRequest`. */
   readonly isCancelled?: () => boolean;
+}
+
+/** Timers or messages that are to run, or all changes of the mailbox that wait. */
+export interface WorkJob {
+  /** For the status. */
+  readonly name: string;
+  /** Never rejects. @param waiting The other jobs of its tenant */
+  run(waiting: () => readonly WriteJob[]): Promise<void>;
 }
 
 /** Where a tenant lives. */

@@ -1,6 +1,7 @@
 import { notReady } from '@flotilla/errors/internal';
+import { addressOfStored, type StoredInstance } from '@flotilla/machine/internal';
 import type { MigrationList } from '../deploys/release.js';
-import type { TenantRecord } from '../format/tenant-record.js';
+import { storedKeyOfTenant, type TenantRecord } from '../format/tenant-record.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantAddress } from './jobs.js';
 
@@ -10,6 +11,11 @@ export interface PreparedTenant extends TenantAddress {
   readonly record: TenantRecord | undefined;
   /** The migrations that it needs: this member's, or those of a newer release. */
   readonly wanted: MigrationList;
+}
+
+/** The tenant as the code of typed machines names an instance. */
+export function instanceOf({ group, key, replica }: Pick<PreparedTenant, 'group' | 'key' | 'replica'>): StoredInstance {
+  return { group, store: replica.directory.store, address: addressOfStored(storedKeyOfTenant(key)) };
 }
 
 export function isUnchanged({ replica, key, record }: PreparedTenant): boolean {

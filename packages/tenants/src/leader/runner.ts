@@ -1,4 +1,5 @@
 // What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
+import type { CommandOrigin, OrderFacts, RecordedOrders } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { MigrationList, Release } from '../deploys/release.js';
 import type { TenantPaths } from '../files/tenant-paths.js';
@@ -27,6 +28,8 @@ export interface CallsOfRequest {
   /** The subject of its token. */
   readonly caller: string | undefined;
   readonly calls: readonly Call[];
+  /** Set for a timer or a message. */
+  readonly origin?: CommandOrigin | undefined;
 }
 
 /** No command may make a tenant use more pages than this, unless it only deletes. */
@@ -65,6 +68,8 @@ export interface RunOrder extends MigrationOrder {
   /** A call fails with LimitExceeded if one of its recursive statements runs for longer. */
   readonly recursionMs: number;
   readonly requests: readonly CallsOfRequest[];
+  /** Without them, commands can order nothing. */
+  readonly facts?: OrderFacts | undefined;
 }
 
 /** What a runner asks and tells while it has an order. A call is named by its index among all calls of the order. */
@@ -102,6 +107,8 @@ export interface Run extends Disposable {
   readonly runMs?: number | undefined;
   /** The indexes of the queries that have read `db.caller`. Undefined if that is not known. */
   readonly callerReaders?: readonly number[] | undefined;
+  /** Undefined if its commands have neither ordered nor guessed anything. */
+  readonly recorded?: RecordedOrders | undefined;
   /** Rejects with StorageCorrupt or StorageFailed. */
   nextChunk(): Promise<Chunk>;
 }

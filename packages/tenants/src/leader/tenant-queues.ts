@@ -2,7 +2,7 @@ import { notReady, overloaded } from '@flotilla/errors/internal';
 import { microtask } from '@flotilla/runtime/internal';
 import type { TenantMember } from '../tenant-member.js';
 import { runQueries, runWrites } from './batches.js';
-import type { TenantAddress, ReadJob, Running, WriteJob } from './jobs.js';
+import type { TenantAddress, ReadJob, Running, WorkJob, WriteJob } from './jobs.js';
 import type { TenantRuns } from './tenant-runs.js';
 
 /**
@@ -20,6 +20,8 @@ const FUTILE_BATCHES_MAX = 4;
 interface TenantQueue extends TenantAddress {
   reads: ReadJob[];
   readonly writes: WriteJob[];
+  /** The senders and the keeper of timers limit their number. */
+  readonly work: WorkJob[];
   /** The first call of the batch that is under way. */
   running: { readonly name: string; readonly since: number } | undefined;
 }
@@ -46,6 +48,14 @@ export class TenantQueues {
   /** @throws {FlotillaError} Overloaded */
   write(address: TenantAddress, job: WriteJob): void {
     this.#queueOf(address).writes.push(job);
+  }
+
+  /**
+   * Timers, messages and the ends of effects wait here too. Otherwise their entries would make a long command run
+   * again, and the retries of an effect could do so for ever.
+   */
+  addWork(address: TenantAddress, job: WorkJob): void {
+    (this.#queues.get(address.key) ?? this.#queueOf(address)).work.push(job);
   }
 
   /** Finishes or drops the large change that an earlier leader or a failed run has left. */
@@ -76,7 +86,7 @@ export class TenantQueues {
   #queueOf({ group, key }: TenantAddress): TenantQueue {
     const known = this.#queues.get(key);
     if (known === undefined) {
-      const queue: TenantQueue = { group, key, reads: [], writes: [], running: undefined };
+      const queue: TenantQueue = { group, key, reads: [], writes: [], work: [], running: undefined };
       this.#queues.set(key, queue);
       // The other calls of this turn join its first batch.
       microtask(() => void this.#work(queue));
@@ -88,16 +98,17 @@ export class TenantQueues {
     throw overloaded('requests that wait for one tenant', limit);
   }
 
-  /** Never rejects. Queries and commands take turns. */
+  /** Never rejects. Queries, commands and other work take turns. */
   async #work(queue: TenantQueue): Promise<void> {
     const { replicas } = this.#member;
     do {
       if (queue.reads.length > 0) await this.#readBatch(queue);
       if (queue.writes.length > 0) await this.#writeBatch(queue);
+      if (queue.work.length > 0) await this.#runWork(queue);
       // If that fails, the next leader or the next round of upkeep does it.
       if (replicas.find(queue.group)?.large.of(queue.key) !== undefined)
         await Promise.allSettled([this.#endLargeChange(queue)]);
-    } while (queue.reads.length + queue.writes.length > 0);
+    } while (queue.reads.length + queue.writes.length + queue.work.length > 0);
     this.#queues.delete(queue.key);
   }
 
@@ -131,6 +142,13 @@ export class TenantQueues {
     } catch (error) {
       for (const { request } of jobs) request.fail(error);
     }
+    queue.running = undefined;
+  }
+
+  async #runWork(queue: TenantQueue): Promise<void> {
+    const job = queue.work.shift() as WorkJob;
+    queue.running = { name: job.name, since: this.#member.runtime.now() };
+    await job.run(() => queue.writes);
     queue.running = undefined;
   }
 

@@ -3,7 +3,7 @@ import { regainLeadership } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
-import type { SessionCommand } from '@flotilla/wire';
+import type { OrderFacts, TenantWork } from '@flotilla/machine/internal';
 import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
 import type { MigrationList } from '../deploys/release.js';
@@ -16,7 +16,7 @@ import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import type { ChangeProposer } from './change-proposer.js';
+import type { ChangeProposer, Payload } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
 import { FileChecks } from './file-checks.js';
 import type { FreeSpace } from './free-space.js';
@@ -42,9 +42,9 @@ const LONG_RUN_MS = 200;
 const [VERSIONS_AT_ONCE, VERSION_BYTES] = [256, 6];
 
 /** A run whose change is not logged yet. */
-export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'> {
+export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders' | 'recorded'> {
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
-  log(requests: readonly SessionCommand[]): Promise<boolean>;
+  log(payload: Payload): Promise<boolean>;
 }
 
 interface RunParts {
@@ -54,7 +54,7 @@ interface RunParts {
   readonly proposer: ChangeProposer;
 }
 
-type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders'>;
+type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders' | 'facts'>;
 
 /** What is known of a tenant's next record before its file is compared. */
 interface Next extends Pick<TenantRecord, 'version' | 'migrations' | 'schema'> {
@@ -110,6 +110,21 @@ export class TenantRuns {
     return { group, key, replica, record: replica.directory.get(key), wanted };
   }
 
+  /** @throws {FlotillaError} NotReady */
+  get work(): TenantWork {
+    return this.#member.work();
+  }
+
+  /** The entry of calls whose SQL has changed nothing, or does not count. */
+  withoutChange({ group, key, record }: PreparedTenant, kind: 'confirm' | 'remove', outcomes: Ran['outcomes']): Ran {
+    const entry = { kind: record === undefined ? 'confirm' : kind, key, base: record?.version ?? 0 } as const;
+    return {
+      outcomes,
+      log: (payload) => this.proposer.propose(group, entry, payload),
+      [Symbol.dispose]: () => undefined,
+    };
+  }
+
   /** Returns the term. @throws {FlotillaError} NotLeader */
   checkLeads(group: number): number {
     const { role, leader, term } = this.#member.node.groupStatus(group);
@@ -122,10 +137,15 @@ export class TenantRuns {
   }
 
   /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
-  async command(tenant: PreparedTenant, jobs: readonly WriteJob[], unended: () => readonly WriteJob[]): Promise<Ran> {
+  async command(
+    tenant: PreparedTenant,
+    jobs: readonly WriteJob[],
+    unended: () => readonly WriteJob[],
+    facts?: OrderFacts,
+  ): Promise<Ran> {
     const watch = new CommandWatch(this.stuck, tenant.key, jobs, unended);
     const recursionMs = this.#member.runner.blocks ? RECURSION_MS.command : Infinity;
-    return await this.#run(tenant, { kind: 'commands', requests: watch.requests, recursionMs }, watch).catch(
+    return await this.#run(tenant, { kind: 'commands', requests: watch.requests, recursionMs, facts }, watch).catch(
       (error: unknown) => {
         throw watch.refusal ?? error;
       },
@@ -217,7 +237,7 @@ export class TenantRuns {
     const begunAt = this.#member.runtime.now();
     using ran = await this.query(tenant, []);
     try {
-      if (!(await ran.log([]))) throw changedMeanwhile();
+      if (!(await ran.log({}))) throw changedMeanwhile();
     } catch (cause) {
       if (!isFlotillaError(cause, 'QuotaExceeded')) throw cause;
       const reason = `the disk of a member has no space to migrate ${tenantName(tenant.key)}. Free some space, or add members`;
@@ -276,8 +296,8 @@ export class TenantRuns {
     // A tenant that had all migrations gets a change of no pages, which notes that.
     const isNoted = record === undefined || (record.schema === next.schema && record.migrations === next.migrations);
     const first = run.first ?? (isNoted ? undefined : { changes: new Uint8Array(0), after: record });
-    const log = async (requests: readonly SessionCommand[]): Promise<boolean> => {
-      if (first === undefined) return await this.proposer.propose(group, { kind: 'confirm', key, base }, requests);
+    const log = async (payload: Payload): Promise<boolean> => {
+      if (first === undefined) return await this.proposer.propose(group, { kind: 'confirm', key, base }, payload);
       // The runner limits what commands add, but not the schema of a new tenant, or a migration.
       const addedBytes =
         PAGE_BYTES * (first.after === undefined ? run.writtenPages : first.after.pages - (record?.pages ?? 0));
@@ -285,12 +305,7 @@ export class TenantRuns {
       else if (!isNoted && keptPages > 0) this.#limits.take(addedBytes, this.space.mayUseReserve(group));
       else if (addedBytes > first.changes.length) this.#limits.take(addedBytes - first.changes.length, true);
       try {
-        return await this.proposer.commit(
-          { group, key, version: next.version, with: changeWith },
-          first,
-          run,
-          requests,
-        );
+        return await this.proposer.commit({ group, key, version: next.version, with: changeWith }, first, run, payload);
       } catch (error) {
         if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
         // A later chunk has met a damaged page, so the next run mends the file first.
@@ -302,6 +317,7 @@ export class TenantRuns {
       outcomes: run.outcomes,
       runMs: run.runMs,
       callerReaders: run.callerReaders,
+      recorded: run.recorded,
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };

@@ -1,5 +1,6 @@
 import { invariant } from '@flotilla/errors';
-import type { KvStateMachine } from '@flotilla/kv';
+import type { KvStateMachine, KvStore } from '@flotilla/kv';
+import { deleteWork, writerOfWork } from '@flotilla/machine/internal';
 import {
   databaseOf,
   encodeRecord,
@@ -56,6 +57,15 @@ export class Directory {
     return this.get(key) === undefined && this.revisionOf(key) !== 0;
   }
 
+  get store(): KvStore {
+    return this.#keys.store;
+  }
+
+  /** See `writerOfWork`. The next `set` commits its writes too. */
+  writerOfWork(key: string, work: Uint8Array): (() => void) | undefined {
+    return writerOfWork(this.store, storedKeyOfTenant(key), work);
+  }
+
   /** That of the store. */
   get revision(): number {
     return this.#keys.store.revision;
@@ -94,8 +104,10 @@ export class Directory {
     const { store } = this.#keys;
     const [database, stored, before] = [databaseOf(key), storedKeyOfTenant(key), this.get(key)];
     this.include(database);
-    if (record === undefined) store.delete(stored);
-    else {
+    if (record === undefined) {
+      store.delete(stored);
+      deleteWork(store, stored);
+    } else {
       store.put(stored, encodeRecord(record), 0);
       this.#count(database, record, 1);
     }

@@ -14,6 +14,8 @@ export interface AppliedWrite extends PageWrite {
 /** Hears of each write to a file before it happens, and of its removal. It must not throw. */
 export type FileWatcher = (write: AppliedWrite | undefined) => void;
 
+const NO_WORK = (): void => undefined;
+
 interface ReplicaParts {
   readonly group: number;
   readonly folder: string;
@@ -89,14 +91,20 @@ export class TenantReplica {
       return true;
     }
     if (entry.base !== (this.directory.get(key)?.version ?? 0)) return false;
+    // Rows and keys apply together or not at all, so both are checked before either is written.
+    const writeWork = entry.work === undefined ? NO_WORK : this.directory.writerOfWork(key, entry.work);
+    if (writeWork === undefined) return false;
+    if (entry.kind === 'commit' && !large.commit(key, entry.record.version, entry.chunks, entry.keptPages))
+      return false;
+    writeWork();
     switch (entry.kind) {
       case 'confirm':
+        if (entry.work !== undefined) this.directory.store.commit();
         return true;
       case 'remove':
         this.#remove(key, index);
         return true;
       case 'commit':
-        if (!large.commit(key, entry.record.version, entry.chunks, entry.keptPages)) return false;
         this.#note(entry, index);
         return true;
       case 'change':

@@ -1,16 +1,19 @@
 // A database is a machine whose instances are files. This package knows its name and the names of its functions, so
 // that members agree on who runs it. `@flotilla/tenants` runs its calls.
 import type { TenantTypes } from '@flotilla/client';
-import { type AnyMachine, defineMachine } from './define-machine.js';
+import { type AnyMachine, defineMachine, type Effects } from '../define-machine.js';
 
 /** Marks the result of `defineDatabase`, also one from another copy of this package. */
 export const DATABASE: unique symbol = Symbol.for('flotilla.database');
 
 /** @param source What a member needs to run its SQL */
-export function databaseMachine(code: TenantTypes, source: object): AnyMachine & TenantTypes {
-  const { migrations, commands, queries = {} } = code;
+export function databaseMachine(
+  code: TenantTypes & { readonly effects?: object | undefined },
+  source: object,
+): AnyMachine & TenantTypes {
+  const { migrations, commands, queries = {}, effects } = code;
   return {
-    ...defineMachine({ initial: () => ({}), commands: {} }),
+    ...defineMachine({ initial: () => ({}), commands: {}, ...(effects && { effects: effects as Effects }) }),
     migrations,
     commands,
     queries,

@@ -1,0 +1,188 @@
+// SQL may run in a thread, which cannot read the store. So a command of a tenant only records what it orders, and its
+// leader then carries that out with the code of typed machines. Both must arrive at the same ids and answers, since the
+// command may have stored them in its rows.
+import { toHex } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
+import { checkSize, invalidArgument } from '@flotilla/errors/internal';
+import { decodeValue, encodeValue, timeOfTimer, workOfTimer } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { CommandContext } from '../contexts.js';
+import type { AnyMachine } from '../define-machine.js';
+import { runContext } from '../instance/run-context.js';
+import { isItemId } from '../outbox/outgoing.js';
+
+type Method = 'schedule' | 'cancel' | 'effect' | 'send' | 'remove';
+type Methods = Record<Method, (...args: unknown[]) => unknown>;
+
+/** One call of a function of `db`. A `cancel` that has found nothing is none. */
+export interface Order {
+  /** The index of its command in the batch. */
+  readonly call: number;
+  readonly method: Method;
+  readonly args: Uint8Array;
+  /** Of what it has made or cancelled; empty for `remove`. */
+  readonly id: string;
+}
+
+/** What the commands of one batch know about the timers and effects of their tenant. */
+export interface OrderFacts {
+  /** In ms since 1970. */
+  readonly nowMs: number;
+  /** See `Head`. */
+  readonly timersSet: number;
+  /** The names of the database's effects. */
+  readonly effects: readonly string[];
+  /** Whether the timer or the effect with an id waits. */
+  readonly waiting: ReadonlyMap<string, boolean>;
+  /** Whether `waiting` names all that do. */
+  readonly knowsAll: boolean;
+}
+
+/** What the commands of one batch have ordered, without those that have failed. */
+export interface RecordedOrders {
+  readonly orders: readonly Order[];
+  /** What `cancel` has assumed about ids that the facts lack. The run counts only if all of it is true. */
+  readonly guesses: ReadonlyMap<string, boolean>;
+}
+
+/** Why a command runs, if no caller has asked for it. */
+export interface CommandOrigin {
+  readonly sender?: CommandContext['sender'];
+  readonly dueTimer?: string | undefined;
+}
+
+/** What `db` has of `this`. */
+export type OrderContext = Pick<CommandContext, Method | 'now' | 'sender' | 'resultLost'>;
+
+/** A batch takes no further command once its orders have this size, so that they fit into its entry. */
+const BATCH_BYTES = 32 * 1_024;
+/** It only bounds the memory. The leader applies the lower limits of typed machines. */
+const COMMAND_BYTES_MAX = 2 * 1_048_576;
+const ORDER_BYTES = 16;
+const ID_BYTES = 16;
+const NOTHING = (): undefined => undefined;
+
+/** The time that a command sees. A timer never runs before its own. */
+export function timeOfCommand(nowMs: number, dueTimer: string | undefined): number {
+  return dueTimer === undefined ? nowMs : Math.max(nowMs, timeOfTimer(dueTimer));
+}
+
+/** Gives a recorded order to the context of a typed command, which makes its ids by the record too. */
+export function carryOut({ method, args, id }: Order, context: CommandContext): void {
+  const result = (context as unknown as Methods)[method](...(decodeValue(args) as unknown[]));
+  invariant(
+    method === 'remove' || result === (method === 'cancel' || id),
+    'an order has the same result in both passes',
+  );
+}
+
+/** Records the orders of one batch. They can be undone, as its writes can. */
+export class OrderBook implements RecordedOrders {
+  readonly orders: Order[] = [];
+  readonly guesses: Map<string, boolean> = new Map();
+  readonly #facts: OrderFacts;
+  readonly #commands: AnyMachine['commands'];
+  readonly #runtime: Pick<Runtime, 'randomBytes'>;
+  /** Whether an id waits, as far as this batch has changed that. */
+  readonly #changed = new Map<string, boolean>();
+  #timersSet: number;
+  #bytes = 0;
+  #removals = 0;
+  /** The index of the command that is running. */
+  #running: number | undefined;
+
+  constructor(facts: OrderFacts, commands: object, runtime: Pick<Runtime, 'randomBytes'>) {
+    this.#facts = facts;
+    this.#commands = commands as AnyMachine['commands'];
+    this.#runtime = runtime;
+    this.#timersSet = facts.timersSet;
+  }
+
+  /** Whether a further command may run in this batch. An earlier one may have cancelled its timer. */
+  takes({ dueTimer }: CommandOrigin = {}): boolean {
+    const isCancelled = dueTimer !== undefined && this.#changed.get(dueTimer) === false;
+    return this.#bytes < BATCH_BYTES && !this.removesTenant && !isCancelled;
+  }
+
+  get removesTenant(): boolean {
+    return this.#removals > 0;
+  }
+
+  /** Returns the functions for one command. They work until `end`. */
+  begin(call: number, { sender, dueTimer }: CommandOrigin = {}): OrderContext {
+    const [now, bytesBefore] = [timeOfCommand(this.#facts.nowMs, dueTimer), this.#bytes];
+    this.#running = call;
+    if (dueTimer !== undefined) this.#changed.set(dueTimer, false);
+    const order = (method: Method, args: unknown[]): never => {
+      if (this.#running !== call) throw invalidArgument('db', 'can be used only until its command or query returns');
+      checkSize('the orders of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
+      return this.#record(call, method, args, now) as never;
+    };
+    return {
+      now,
+      sender,
+      resultLost: dueTimer !== undefined && workOfTimer(dueTimer)?.resultLost === true,
+      schedule: (...args) => order('schedule', args),
+      // A column without a timer has NULL.
+      cancel: (id) => order('cancel', [id ?? undefined]),
+      effect: (...args) => order('effect', args),
+      send: (...args: unknown[]) => order('send', args),
+      remove: () => order('remove', []),
+    };
+  }
+
+  end(): void {
+    this.#running = undefined;
+  }
+
+  /** Takes back all orders but the first `count`. */
+  undo(count: number): void {
+    for (const { method, args, id } of this.orders.splice(count).toReversed()) {
+      this.#bytes -= ORDER_BYTES + args.length;
+      if (method === 'remove') this.#removals--;
+      if (method === 'schedule') this.#timersSet--;
+      if (method === 'schedule' || method === 'effect' || method === 'cancel')
+        this.#changed.set(id, method === 'cancel');
+    }
+  }
+
+  #record(call: number, method: Method, given: unknown[], now: number): unknown {
+    const made = this.#checkedContext(now)[method](...given);
+    const id = (method === 'cancel' ? given[0] : made) as string | undefined;
+    if (method === 'cancel' && (id === undefined || !this.#isWaiting(id))) return false;
+    const args = encodeValue(given, 'arguments');
+    this.orders.push({ call, method, args, id: id ?? '' });
+    this.#bytes += ORDER_BYTES + args.length;
+    if (method === 'remove') this.#removals++;
+    else if (method !== 'send') this.#changed.set(id as string, method !== 'cancel');
+    if (method === 'schedule') this.#timersSet++;
+    return method === 'cancel' || id;
+  }
+
+  /** It checks the arguments of one order, and makes its id. */
+  #checkedContext(now: number): Methods {
+    const effects = Object.fromEntries(this.#facts.effects.map((name) => [name, NOTHING]));
+    const { context } = runContext(
+      {
+        key: undefined,
+        caller: undefined,
+        now,
+        random: () => 0,
+        timers: { timers: 0, timersSet: this.#timersSet, timerOf: NOTHING },
+        post: { newId: () => toHex(this.#runtime.randomBytes(ID_BYTES)), checkReceiver: NOTHING },
+      },
+      { commands: this.#commands, effects, version: 1 },
+    );
+    return context as unknown as Methods;
+  }
+
+  #isWaiting(id: string): boolean {
+    const { waiting, knowsAll, nowMs } = this.#facts;
+    const known = this.#changed.get(id) ?? waiting.get(id) ?? (knowsAll ? false : undefined);
+    if (known !== undefined) return known;
+    // A timer whose time has come has usually run.
+    const guess = isItemId(id) || timeOfTimer(id) > nowMs;
+    this.guesses.set(id, guess);
+    return guess;
+  }
+}

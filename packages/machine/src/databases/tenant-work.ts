@@ -1,0 +1,264 @@
+// The second pass over the commands of a tenant. `BatchRunner` gets what their SQL has recorded, in place of typed
+// commands. So quotas, receivers, attempts and receipts follow the same rules as for instances.
+import { ByteReader, toHex } from '@flotilla/bytes';
+import { isFlotillaError } from '@flotilla/errors';
+import { internalError } from '@flotilla/errors/internal';
+import type { KvStore } from '@flotilla/kv';
+import { growthRefusal } from '@flotilla/kv/internal/endpoint';
+import {
+  absentState,
+  isReturned,
+  keyWithSuffix,
+  stateOf,
+  type Steps,
+  TIMER_PREFIX,
+} from '@flotilla/machine-format/internal';
+import { ANY_VERSION, type AttemptName, type Call, FeatureLevel } from '@flotilla/protocol/internal';
+import type { AnyMachine } from '../define-machine.js';
+import { timeAfter } from '../instance/instance-time.js';
+import { PendingChanges } from '../instance/pending-changes.js';
+import { BatchRunner, type Message, type MessagesRun, type Plan } from '../leader/batch-runner.js';
+import { EntryWriter } from '../leader/entry-writer.js';
+import { changedKeysOf, type Pipeline, proposedKey } from '../leader/pipelines.js';
+import type { ProposerParts } from '../leader/proposer.js';
+import type { MachinesByName } from '../named-machines.js';
+import { checkAttempt } from '../outbox/attempt-fence.js';
+import type { StoredInstance } from '../outbox/outbox-keeper.js';
+import { EFFECT_PREFIX, isItemId } from '../outbox/outgoing.js';
+import { ProposedOutbox } from '../outbox/proposed-outbox.js';
+import { workOrderOf } from '../outbox/work-orders.js';
+import { storedTimers } from '../timers/timer-index.js';
+import type { TimersRun } from '../timers/timer-keeper.js';
+import type { OrderFacts } from './order-book.js';
+import { type RanBatch, type RanCall, ReplayedCode } from './replayed-code.js';
+import { encodeWork, FIRST_HEAD, isTenantAt, workHeadIn } from './stored-work.js';
+
+/** A change of a tenant's keys. */
+export interface WorkChange<T> {
+  /** Its part of the tenant's entry; undefined if it changes no key. */
+  readonly work: Uint8Array | undefined;
+  readonly result: T;
+}
+
+/** What has become of a batch in the second pass. */
+export interface Replayed<T> extends WorkChange<T> {
+  readonly removesTenant: boolean;
+  /** See `ReplayedCode`. If it is set, the SQL of the batch must be dropped. */
+  readonly firstRefused: number | undefined;
+}
+
+/** A request whose calls, or the first of them, are in a `RanBatch`. */
+export interface RanRequest {
+  readonly caller: string | undefined;
+  readonly attempt?: AttemptName | undefined;
+  readonly calls: readonly Call[];
+}
+
+const NOTHING_WAITS: ReadonlyMap<string, boolean> = new Map();
+const ID_BYTES = 16;
+
+/** Computes the keys that the commands of tenants change. Call it only in a tenant's turn, since it reads the store. */
+export class TenantWork {
+  readonly #parts: ProposerParts;
+  readonly #machines: MachinesByName;
+  readonly #runner: BatchRunner;
+  /** As in `EntryProposals`. */
+  #lastId: number;
+  readonly #newItemId = (): string => toHex(this.#parts.runtime.randomBytes(ID_BYTES));
+
+  constructor(parts: ProposerParts, machines: MachinesByName) {
+    this.#parts = parts;
+    this.#machines = machines;
+    this.#runner = new BatchRunner({
+      ...parts,
+      // Only some commands of callers come here, and their SQL has run before.
+      meter: { ran: (machine, kind, ...run) => void (kind !== 'command' && parts.meter.ran(machine, kind, ...run)) },
+      post: {
+        newId: this.#newItemId,
+        runner: parts.runner,
+        checkReceiver: (...message) => parts.machines.checkReceiver(...message),
+      },
+    });
+    const random = new ByteReader(parts.runtime.randomBytes(8));
+    this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32() + FIRST_HEAD.id;
+  }
+
+  /** Returns a promise, which never rejects, if the time for commands must be checked first. */
+  checkClock(group: number): Promise<void> | undefined {
+    return this.#parts.node.mayUse(FeatureLevel.databases) ? this.#parts.clock.check(group) : undefined;
+  }
+
+  /** It reads one key. @param stored The key of the tenant's record */
+  factsOf(store: KvStore, stored: string, database: string): OrderFacts {
+    const head = workHeadIn(store, stored);
+    return {
+      nowMs: timeAfter(head.timeMs, this.#parts.clock.nowMs()),
+      timersSet: head.timersSet,
+      effects: Object.keys(this.#machines.get(database)?.effects ?? {}),
+      waiting: NOTHING_WAITS,
+      knowsAll: false,
+    };
+  }
+
+  /**
+   * The facts for another run, if one of the guesses was wrong. The second correction names all that waits, or a loop
+   * that cancels until it finds something would need a run for each step.
+   */
+  correctedFacts(
+    { store, address }: StoredInstance,
+    facts: OrderFacts,
+    guesses: ReadonlyMap<string, boolean>,
+  ): OrderFacts | undefined {
+    let effects: ReadonlySet<string> | undefined;
+    const effectIds = (): ReadonlySet<string> => (effects ??= effectsIn(store, address.stored));
+    const isWaiting = (id: string): boolean =>
+      store.latest(address.stored + TIMER_PREFIX + id) !== undefined || (isItemId(id) && effectIds().has(id));
+    if ([...guesses].every(([id, guess]) => isWaiting(id) === guess)) return undefined;
+    const knowsAll = facts.waiting.size > 0;
+    const ids = knowsAll ? [...storedTimers(store, address.stored), ...effectIds()] : [...guesses.keys()];
+    return { ...facts, knowsAll, waiting: new Map(ids.map((id) => [id, isWaiting(id)])) };
+  }
+
+  /** @throws {FlotillaError} Aborted if the attempt may no longer call its tenant */
+  checkAttempt(tenant: StoredInstance, attempt: AttemptName): void {
+    const pipeline = pipelineOf(tenant, false);
+    checkAttempt(attempt, pipeline.state.head, (suffix) => proposedKey(pipeline, suffix));
+  }
+
+  /** The result has the outcomes of the first requests. @throws {FlotillaError} NotReady */
+  replayCalls(tenant: StoredInstance, batch: RanBatch, requests: readonly RanRequest[]): Replayed<Uint8Array[][]> {
+    return this.#replay(tenant, batch, (plan, code) => {
+      const [left, all] = [[...batch.calls], [] as Uint8Array[][]];
+      for (const { caller, attempt, calls } of requests) {
+        const ran = left.splice(0, calls.length);
+        if (ran.length === 0) break;
+        const quotaRefusal = growthRefusal(this.#parts.groups.quota, tenant.group, caller !== undefined);
+        const given = { version: ANY_VERSION, caller, attempt, calls: ran.map(({ call }) => call) };
+        const reply = atOnce(this.#runner.run({ ...plan, quotaRefusal }, given));
+        const outcomes = reply.kind === 'outcomes' ? reply.outcomes : [];
+        // The error of the SQL has the place where it was thrown.
+        all.push(
+          outcomes.map((outcome, at) => (code.failed.has(ran[at] as RanCall) ? (ran[at] as RanCall).outcome : outcome)),
+        );
+        if (outcomes.length < ran.length) break;
+      }
+      return all;
+    });
+  }
+
+  /** @param ids Those of the timers, in the order of the calls */
+  replayTimers(tenant: StoredInstance, batch: RanBatch, ids: readonly string[]): Replayed<TimersRun> {
+    return this.#replay(tenant, batch, (plan) => {
+      const run = atOnce(
+        this.#runner.runTimers(plan, new Map(batch.calls.map(({ call }, at) => [ids[at] as string, call]))),
+      );
+      plan.outbox.noteFailedTimers(run.failures, this.#parts.clock.nowMs());
+      return run;
+    });
+  }
+
+  replayMessages(tenant: StoredInstance, batch: RanBatch, messages: readonly Message[]): Replayed<MessagesRun> {
+    return this.#replay(tenant, batch, (plan) => {
+      const ran = batch.calls.map(({ call }, at) => ({ ...(messages[at] as Message), call }));
+      return atOnce(this.#runner.runMessages(plan, ran));
+    });
+  }
+
+  #replay<T>(tenant: StoredInstance, batch: RanBatch, run: (plan: Plan, code: ReplayedCode) => T): Replayed<T> {
+    const { groups, level, outboxCount } = this.#parts;
+    const { group, address } = tenant;
+    const early = batch.calls.some(({ orders }) => orders.length > 0)
+      ? level.demand(FeatureLevel.databases)
+      : undefined;
+    if (isFlotillaError(early, 'NotReady')) throw early;
+    const code = new ReplayedCode(this.#machines.get(address.machine) as AnyMachine, batch, early);
+    const outbox = outboxOf(
+      pipelineOf(
+        tenant,
+        batch.calls.some(({ outcome }) => isReturned(outcome)),
+      ),
+    );
+    const { changes } = outbox;
+    const plan: Plan = {
+      address,
+      code,
+      outbox,
+      changes,
+      replayed: code.counted,
+      choice: { checkCommand: () => undefined },
+      version: FIRST_HEAD.version,
+      quotaRefusal: growthRefusal(groups.quota, group, false),
+      waiting: outboxCount(group, address),
+      takesAnyText: true,
+      mayAppend: false,
+      keepsFailedCommands: true,
+    };
+    const result = run(plan, code);
+    return {
+      result,
+      work: this.#workOf(changes),
+      removesTenant: changes.removesInstance,
+      firstRefused: code.firstRefused,
+    };
+  }
+
+  /** Returns a function that changes the mailbox without SQL. Each change builds on those before it. */
+  editorOf(tenant: StoredInstance): <T>(edit: (outbox: ProposedOutbox) => T) => WorkChange<T> {
+    const pipeline = pipelineOf(tenant, false);
+    return (edit) => {
+      const outbox = outboxOf(pipeline);
+      const [result, work] = [edit(outbox), this.#workOf(outbox.changes)];
+      pipeline.keyChanges.push(changedKeysOf(outbox.changes));
+      return { result, work };
+    };
+  }
+
+  /** Retries or drops an item for an operator. The result tells whether it was found. */
+  order(tenant: StoredInstance, call: Call): WorkChange<boolean> {
+    const [carryOut, nowMs] = [workOrderOf(call), this.#parts.clock.nowMs()];
+    return this.editorOf(tenant)((outbox) => carryOut({ outbox, nowMs, newId: this.#newItemId }));
+  }
+
+  #workOf(changes: PendingChanges): Uint8Array | undefined {
+    const { timerChanges, puts, deletes, required } = changes;
+    if (timerChanges === undefined && puts.length + deletes.length + required.length === 0) return undefined;
+    const writer = new EntryWriter(changes, ++this.#lastId, () =>
+      Promise.reject(internalError('a tenant stages no keys')),
+    );
+    return encodeWork(atOnce(writer.write(new Uint8Array(0), false)));
+  }
+}
+
+/** A tenant has one batch under way, so its proposed state begins as the stored one. */
+function pipelineOf({ store, address }: StoredInstance, isCreated: boolean): Pipeline {
+  const exists = isCreated || isTenantAt(store, address.stored);
+  const state = exists
+    ? stateOf(workHeadIn(store, address.stored), { version: FIRST_HEAD.version, value: {}, size: 0 })
+    : absentState();
+  return { address, store, state, baseIds: [], keyChanges: [] };
+}
+
+function outboxOf(pipeline: Pipeline): ProposedOutbox {
+  return new ProposedOutbox(
+    pipeline,
+    new PendingChanges(pipeline.state, (id) => proposedKey(pipeline, TIMER_PREFIX + id)),
+  );
+}
+
+/** The key of each effect ends with its id. */
+function effectsIn(store: KvStore, stored: string): Set<string> {
+  const [prefix, ids] = [keyWithSuffix(stored, EFFECT_PREFIX), new Set<string>()];
+  for (const [key] of store.ascending(prefix, 'live')) {
+    if (!key.startsWith(prefix)) break;
+    ids.add(key.slice(key.lastIndexOf('-') + 1));
+  }
+  return ids;
+}
+
+/** These steps only pause for other work, and the store must not change between them. */
+function atOnce<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}

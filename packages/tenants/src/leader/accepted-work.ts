@@ -1,0 +1,187 @@
+// No caller would send a timer or a message again. So whatever is wrong with its tenant must only make it wait: each
+// error here reaches the keeper of timers or the sender, and they try again. Only its own command can fail it.
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import {
+  type CommandOrigin,
+  dueTimers,
+  type RanBatch,
+  type Replayed,
+  type TenantQueue,
+} from '@flotilla/machine/internal';
+import { isEndlessCall, isRefusal, staleRun, type Steps, throwIfRefused } from '@flotilla/machine-format/internal';
+import type { Call } from '@flotilla/protocol/internal';
+import type { MigrationList } from '../deploys/release.js';
+import type { DatabaseMember } from '../tenant-member.js';
+import { lacksSpace } from './batches.js';
+import type { TenantAddress, WorkJob, WriteJob } from './jobs.js';
+import { instanceOf, type PreparedTenant } from './prepared-tenant.js';
+import type { TenantQueues } from './tenant-queues.js';
+import type { TenantRuns } from './tenant-runs.js';
+import { runBothPasses } from './two-passes.js';
+
+/** In a thread, the command of a timer or a message is ended after this time (ms). */
+const COMMAND_MS_MAX = 600_000;
+const NOBODY: WriteJob['request'] = { session: undefined, answer: () => undefined, fail: () => undefined };
+
+interface AcceptedParts {
+  readonly queues: TenantQueues;
+  readonly runs: TenantRuns;
+  /**
+   * Resolves to how many of the first calls this member's code can run, which is at least one, and to the migrations
+   * that they need. Rejects if another member should run them, or none can.
+   */
+  readonly admit: (
+    group: number,
+    calls: readonly Call[],
+  ) => Promise<{ readonly count: number; readonly given: MigrationList | undefined }>;
+}
+
+interface AcceptedCalls<T> {
+  readonly calls: readonly (readonly [call: Call, origin: CommandOrigin])[];
+  readonly replay: (tenant: PreparedTenant, batch: RanBatch) => Replayed<T>;
+  readonly beforeLog?: () => Steps;
+}
+
+type Waiting = Parameters<WorkJob['run']>[0];
+type Editor = ReturnType<TenantRuns['work']['editorOf']>;
+
+/** A change of a mailbox that waits for its turn. `log` gets its entry, if it has one. */
+interface Edit {
+  run(editor: Editor, log: (work: Uint8Array) => Promise<void>): Promise<void>;
+  fail(error: unknown): void;
+}
+
+/** Runs the timers and messages of one database's tenants, and logs what becomes of their effects and messages. */
+export class AcceptedWork {
+  readonly #member: DatabaseMember;
+  readonly #parts: AcceptedParts;
+  /** By tenant. They share one turn, since each needs a round trip but no SQL. */
+  readonly #edits = new Map<string, Edit[]>();
+
+  constructor(member: DatabaseMember, parts: AcceptedParts) {
+    this.#member = member;
+    this.#parts = parts;
+  }
+
+  queueOf(address: TenantAddress): TenantQueue {
+    const { runs } = this.#parts;
+    return {
+      runTimers: (untilMs) =>
+        this.#inTurn(address, 'a timer', async (waiting) => {
+          const {
+            store,
+            address: { stored },
+          } = instanceOf(await runs.prepare(address, true));
+          const due = [...dueTimers(store, stored, untilMs)];
+          if (due.length === 0) return { failures: [], wait: undefined };
+          return await this.#run(address, waiting, {
+            calls: due.map(([dueTimer, call]) => [call, { dueTimer }]),
+            replay: (tenant, batch) =>
+              runs.work.replayTimers(
+                instanceOf(tenant),
+                batch,
+                due.map(([id]) => id),
+              ),
+          });
+        }),
+      deliver: (messages, beforeLog) =>
+        this.#inTurn(address, 'a message', (waiting) =>
+          this.#run(address, waiting, {
+            calls: messages.map(({ call, sender }) => [call, { sender }]),
+            replay: (tenant, batch) => runs.work.replayMessages(instanceOf(tenant), batch, messages),
+            beforeLog,
+          }),
+        ),
+      edit: (edit) =>
+        new Promise((resolve, fail) => {
+          const run: Edit['run'] = async (editor, log) => {
+            const { work, result } = editor(edit);
+            if (work !== undefined) await log(work);
+            resolve(result);
+          };
+          this.#addEdit(address, { run, fail });
+        }),
+    };
+  }
+
+  #inTurn<T>(address: TenantAddress, name: string, work: (waiting: Waiting) => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#parts.queues.addWork(address, { name, run: (waiting) => work(waiting).then(resolve, reject) });
+    });
+  }
+
+  async #run<T>(address: TenantAddress, waiting: Waiting, { calls, replay, beforeLog }: AcceptedCalls<T>): Promise<T> {
+    const [{ runs, admit }, { runtime }] = [this.#parts, this.#member];
+    const { count, given } = await admit(
+      address.group,
+      calls.map(([call]) => call),
+    );
+    let tenant = await runs.prepare(address, true, given);
+    if (runs.isOutdated(tenant)) {
+      await runs.migrate(tenant);
+      tenant = await runs.prepare(address, true, given);
+    }
+    const endsAt = runtime.now() + COMMAND_MS_MAX;
+    const jobs = calls.slice(0, count).map(([call, origin]): WriteJob => ({
+      request: NOBODY,
+      task: { kind: 'calls', caller: undefined, calls: [call], origin },
+      isCancelled: () => runtime.now() > endsAt,
+    }));
+    const attempt = async (callsMax: number): Promise<T> => {
+      using ran = await runBothPasses(runs, tenant, {
+        jobs,
+        unended: () => [...jobs, ...waiting()],
+        alwaysReplays: true,
+        callsMax,
+        replay: (batch) =>
+          replay(tenant, {
+            ...batch,
+            calls: batch.calls.map((each) => ({ ...each, trouble: troubleIn(each.outcome, waiting) })),
+          }),
+      });
+      const { work, result } = ran.replayed as Replayed<T>;
+      // Each timer that has run is deleted, and each message has a receipt.
+      if (work !== undefined && !(await ran.log({ work, beforeLog }))) throw staleRun();
+      return result;
+    };
+    // The first one may be a delete.
+    return await attempt(Infinity).catch((error: unknown) =>
+      count > 1 && lacksSpace(error) ? attempt(1) : Promise.reject(error as Error),
+    );
+  }
+
+  #addEdit(address: TenantAddress, edit: Edit): void {
+    const known = this.#edits.get(address.key);
+    if (known !== undefined) return void known.push(edit);
+    const edits = [edit];
+    this.#edits.set(address.key, edits);
+    this.#parts.queues.addWork(address, { name: 'its outbox', run: () => this.#runEdits(address, edits) });
+  }
+
+  /** They need neither the file nor its migrations. */
+  async #runEdits(address: TenantAddress, edits: readonly Edit[]): Promise<void> {
+    const { runs } = this.#parts;
+    this.#edits.delete(address.key);
+    try {
+      const tenant = await runs.prepare(address, true);
+      const [editor, entry] = [runs.work.editorOf(instanceOf(tenant)), runs.withoutChange(tenant, 'confirm', [])];
+      const log = async (work: Uint8Array): Promise<void> => {
+        if (!(await entry.log({ work }))) throw staleRun();
+      };
+      await Promise.all(edits.map((edit) => edit.run(editor, log).catch((error: unknown) => edit.fail(error))));
+    } catch (error) {
+      for (const edit of edits) edit.fail(error);
+    }
+  }
+}
+
+/** The error of a command that has met a full tenant or disk, or that was ended for the sake of `copyFrom`. */
+function troubleIn(outcome: Uint8Array, waiting: Waiting): FlotillaError | undefined {
+  try {
+    if (isRefusal(outcome)) throwIfRefused(outcome);
+    return undefined;
+  } catch (error) {
+    const isForReplacement = isEndlessCall(error) && waiting().some(({ task }) => task.kind === 'replace');
+    return isFlotillaError(error, 'QuotaExceeded') || isForReplacement ? (error as FlotillaError) : undefined;
+  }
+}

@@ -28,7 +28,7 @@ export const TESTS_BY_PATH = [
       'packages/sqlite/test/tenant*',
       'packages/simulator/src/subjects/{tenant,deploy,database}-subject*',
       'packages/flotilla/test/databases*',
-      'examples/notes/**',
+      'examples/tracker/**',
       ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
     ],
   ],

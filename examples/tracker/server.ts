@@ -1,16 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import process from 'node:process';
-import { replicateSqlite } from 'flotilla/sqlite';
+import { replicate } from 'flotilla';
+import { defineDatabase } from 'flotilla/sqlite';
 import { signToken } from 'flotilla/tokens';
 import * as team from './team.ts';
+import { user } from './user.ts';
 
 const [id = 1, base = 7_620] = process.argv.slice(2).map(Number);
 const address = (offset: number): string => `ws://127.0.0.1:${base + offset}`;
-const member = await replicateSqlite({
-  ...team,
-  module: new URL('team.ts', import.meta.url),
-  numGroups: 8,
+const member = await replicate({
+  machines: { team: defineDatabase({ ...team, module: new URL('team.ts', import.meta.url) }), user },
   folder: `data/${id}`,
   listen: address(id),
   seeds: [1, 2, 3].map(address),
@@ -22,11 +22,14 @@ const member = await replicateSqlite({
 async function answerTo({ pathname, searchParams }: URL): Promise<[string, string]> {
   if (pathname === '/main.js') return ['text/javascript', await readFile('data/main.js', 'utf8')];
   if (pathname !== '/login') return ['text/html', await readFile(new URL('index.html', import.meta.url), 'utf8')];
-  // Stands for your login: here, people are who they say they are, and belong to the team that they name.
+  // Stands for your login: here, people are who they say they are.
   const [subject, key] = [searchParams.get('user') || 'ada', searchParams.get('team') || 'harbour'];
-  const grants = [{ machine: 'default', key, commands: ['add', 'erase'], queries: ['latest'] }];
+  const grants = [
+    { machine: 'team', key, commands: ['invite', 'add', 'close', 'ask'], queries: ['board'] },
+    { machine: 'user', key: subject, queries: ['teams'] },
+  ];
   const token = await signToken(await readFile('data/token-key.json', 'utf8'), { subject, grants });
-  return ['application/json', JSON.stringify({ key, token, servers: [4, 5, 6].map(address) })];
+  return ['application/json', JSON.stringify({ key, subject, token, servers: [4, 5, 6].map(address) })];
 }
 
 const server = createServer(({ url = '/' }, response) => {

@@ -1,0 +1,94 @@
+// The database of one team. The members import this module, and so do their threads. The page imports only its type.
+import { desc, eq, sql } from 'drizzle-orm';
+import { drizzle } from 'drizzle-orm/durable-sqlite';
+import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
+import type { EffectContext } from 'flotilla';
+import type { Database, SqlCalls } from 'flotilla/sqlite';
+import type * as Team from './team.ts';
+import type { user } from './user.ts';
+
+type Db = Database<typeof Team, { user: typeof user }>;
+
+export const people = sqliteTable('people', { name: text().primaryKey() });
+export const issues = sqliteTable('issues', {
+  id: integer().primaryKey(),
+  title: text().notNull(),
+  timer: text(),
+  reminders: integer().notNull().default(0),
+});
+export const answers = sqliteTable('answers', {
+  id: integer().primaryKey(),
+  question: text().notNull(),
+  text: text().notNull().default(''),
+});
+export const migrations = new URL('drizzle', import.meta.url);
+
+/** Arguments come from a page, whatever their types say. A team without people is open to its founder. */
+function check(db: Db, ...texts: string[]): void {
+  const names = drizzle(db).select().from(people).all();
+  if (names.length > 0 && !names.some(({ name }) => name === db.caller)) throw new Error('That is not your team.');
+  if (texts.some((each) => typeof each !== 'string' || each === '' || each.length > 200))
+    throw new Error('Write 1 to 200 characters.');
+}
+
+export const commands = {
+  invite(db: Db, name: string): void {
+    check(db, name);
+    drizzle(db).insert(people).values({ name }).onConflictDoNothing().run();
+    db.send('user', name, 'joined');
+  },
+  add(db: Db, title: string, dueAt?: number): void {
+    check(db, title);
+    const { id } = drizzle(db).insert(issues).values({ title }).returning().get();
+    if (dueAt !== undefined)
+      drizzle(db)
+        .update(issues)
+        .set({ timer: db.schedule(dueAt, 'remind', id) })
+        .where(eq(issues.id, id))
+        .run();
+  },
+  close(db: Db, id: number): void {
+    check(db);
+    db.cancel(drizzle(db).delete(issues).where(eq(issues.id, id)).returning().get()?.timer);
+  },
+  ask(db: Db, question: string): void {
+    check(db, question);
+    db.effect('answer', [drizzle(db).insert(answers).values({ question }).returning().get().id, question]);
+  },
+  // No token has a grant for these.
+  remind: (db: Db, id: number): void =>
+    drizzle(db)
+      .update(issues)
+      .set({ reminders: sql`reminders + 1` })
+      .where(eq(issues.id, id))
+      .run(),
+  write: (db: Db, id: number, at: number, piece: string): void =>
+    drizzle(db)
+      .update(answers)
+      .set({ text: sql`substr(text, 1, ${at}) || ${piece}` })
+      .where(eq(answers.id, id))
+      .run(),
+};
+
+export const queries = {
+  board(db: Db) {
+    check(db);
+    const answer = drizzle(db).select().from(answers).orderBy(desc(answers.id)).get();
+    return { issues: drizzle(db).select().from(issues).orderBy(desc(issues.id)).limit(100).all(), answer };
+  },
+};
+
+export const effects = {
+  /** Stands for a language model. Another attempt writes over what an interrupted one has left. */
+  async answer(
+    this: EffectContext & { instance: SqlCalls<typeof commands> },
+    id: number,
+    question: string,
+  ): Promise<void> {
+    const pieces = [...`Nobody has ever asked me "${question}" before.`];
+    for (const [at, piece] of pieces.entries()) {
+      await this.instance.write(id, at, piece);
+      await new Promise((resolve) => setTimeout(resolve, 30));
+    }
+  },
+};

@@ -5,7 +5,7 @@ import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { printable } from '@flotilla/node/internal';
-import { databaseTotals, idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
+import { databaseTotals, idAndName, nodeNames, reportsOf, type tenantTotals } from '@flotilla/node/internal/health';
 import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
@@ -24,7 +24,7 @@ import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
-import { confirmed, json, line, printResult, stdoutDrained } from '../output/print.js';
+import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
 import { migrateAll } from './migrate-all.js';
 
 const KEY_HELP = 'the key of the tenant, if it has one';
@@ -143,17 +143,24 @@ function copyFromCommand(): Command {
         given: string | undefined,
         options: ChangeOptions & { readonly baseline: number; readonly sourceKey?: string },
       ) =>
-        withTenants(options, async (client, database) => {
+        withTenants(options, async (client, database, totals) => {
           const key = checkTenantKey(given, database);
           const replaced = (await factsOfTenant(client, key)) !== undefined;
           if (replaced && !(await confirmed(`Replace ${tenantName(key)}?`, options))) return;
-          const bytes = await copyFileToTenant(
+          const { bytes, warning } = await copyFileToTenant(
             callerPartsOf(client),
             key,
-            { path: resolve(file), baseline: options.baseline, sourceKey: options.sourceKey, scratch: tmpdir() },
+            {
+              path: resolve(file),
+              baseline: options.baseline,
+              sourceKey: options.sourceKey,
+              scratch: tmpdir(),
+              setsTimers: totals?.setsTimers === true,
+            },
             { signal: interruption() },
           );
-          printResult(options, { file, key: given ?? null, bytes, replaced }, [
+          if (warning !== undefined) warn(printable(warning));
+          printResult(options, { file, key: given ?? null, bytes, replaced, warning }, [
             `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
           ]);
         }),
@@ -206,11 +213,12 @@ function subcommand(name: string, description: string): Command {
 /** Under any other name than that of a database, the same keys name the instances of a machine. */
 function withTenants(
   options: TenantOptions,
-  work: (client: FlotillaClient, database: string) => Promise<void>,
+  work: (client: FlotillaClient, database: string, totals: ReturnType<typeof tenantTotals>) => Promise<void>,
 ): Promise<void> {
   return withClient(options, async (client) => {
     const reports = reportsOf(await client.admin.statuses());
-    const names = Object.keys(databaseTotals(reports));
+    const all = databaseTotals(reports);
+    const names = Object.keys(all);
     const { database = names.length === 1 ? (names[0] as string) : DEFAULT_MACHINE } = options;
     if (reports.length > 0 && names.length === 0)
       throw invalidArgument(
@@ -219,6 +227,6 @@ function withTenants(
       );
     if (reports.length > 0 && !names.includes(database))
       throw invalidArgument('database', `give --database with one of ${names.join(', ')}`);
-    await work(client, database);
+    await work(client, database, all[database]);
   });
 }

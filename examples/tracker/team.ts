@@ -4,10 +4,9 @@ import { drizzle } from 'drizzle-orm/durable-sqlite';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import type { EffectContext } from 'flotilla';
 import type { Database, SqlCalls } from 'flotilla/sqlite';
-import type * as Team from './team.ts';
 import type { user } from './user.ts';
 
-type Db = Database<typeof Team, { user: typeof user }>;
+type Db = Database<{ commands: typeof commands; effects: typeof effects }, { user: typeof user }>;
 
 export const people = sqliteTable('people', { name: text().primaryKey() });
 export const issues = sqliteTable('issues', {

@@ -1,4 +1,4 @@
-import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
+import { readdir, truncate, writeFile } from 'node:fs/promises';
 import { CHROMIUM_FLAGS, findChromium, freePort } from '@flotilla/fleet';
 import { chromium } from 'playwright';
 import { expect, test } from 'vitest';

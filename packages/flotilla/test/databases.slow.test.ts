@@ -63,7 +63,7 @@ test('a backup has the files of its moment, though they change and their leaders
       yield chunk;
       if (bytes > 100_000 || (bytes += chunk.length) <= 100_000) continue;
       for (const key of keys) await (key < 'd' ? teams.of(key).clear() : teams.remove(key));
-      await members[members[0]!.node.leaderHint(2) === members[1]!.node.nodeId ? 1 : 2]!.stop();
+      await members[members[0]!.node.leaderHint(2)?.node === members[1]!.node.nodeId ? 1 : 2]!.stop();
       for (const key of keys) await teams.of(key).add('later', 100_000);
     }
   }

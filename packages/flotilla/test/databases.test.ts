@@ -33,7 +33,7 @@ const cart = defineMachine({
 });
 const machines = { team, user, cart };
 
-type Cluster = Awaited<ReturnType<typeof LocalCluster.start<typeof cart, typeof machines>>>;
+type Cluster = LocalCluster<typeof cart, typeof machines>;
 
 function withCluster(
   steps: (cluster: Cluster, wait: (ms: number) => Promise<void>) => Promise<void>,
@@ -213,7 +213,7 @@ test('a followed query that reads its caller runs for each caller, and a token n
   await using adaAgain = await connect('ada');
   await using bob = await connect('bob');
   const seen = [ada, adaAgain, bob].flatMap((client) =>
-    (['texts', 'own'] as const).map((query) => seenOf(client.machine<typeof team>('team').follow('k', { query }))),
+    ['texts', 'own'].map((query) => seenOf(client.machine('team').follow('k', { query }))),
   );
   await cluster.until('the first results', () => seen.every(({ length }) => length === 1));
   await cluster.machine('team').of('k').add('bob');

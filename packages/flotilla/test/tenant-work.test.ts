@@ -1,7 +1,7 @@
 // The timers, effects and messages of tenants, in virtual time.
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { defineMachine, type Failure } from '../src/index.js';
 import { type Database, defineDatabase, sqliteInMemory } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
@@ -189,6 +189,11 @@ test('an order that the leader refuses fails its command with its rows, and no o
 test('effects are retried, tell their tenant, call it, and wait for an operator', () =>
   withCluster(async (cluster, wait) => {
     const teams = cluster.machine('team');
+    const listed = async () => {
+      const items = [];
+      for await (const item of teams.listWork()) items.push(item);
+      return items;
+    };
     await teams
       .of('a')
       .run(['effect', 'mail', ['once'], { done: 'note' }], ['effect', 'mail', ['bounce'], { failed: 'failed' }]);
@@ -199,14 +204,10 @@ test('effects are retried, tell their tenant, call it, and wait for an operator'
       ['TypeError', 'sent once'],
       ['x', 'y', 'z', '3'],
     ]);
-    expect(await Array.fromAsync(teams.listWork())).toMatchObject([{ key: 'c', id, state: 'failed' }]);
+    expect(await listed()).toMatchObject([{ key: 'c', id, state: 'failed' }]);
     expect(await teams.retryWork('c', id)).toBe(true);
     await cluster.idle();
-    expect([
-      await teams.dropWork('c', id),
-      await teams.dropWork('c', id),
-      await Array.fromAsync(teams.listWork()),
-    ]).toEqual([true, false, []]);
+    expect([await teams.dropWork('c', id), await teams.dropWork('c', id), await listed()]).toEqual([true, false, []]);
   }));
 
 test('messages go in order between tenants and instances, are refused with their rows, and outlive their sender', () =>
@@ -293,4 +294,29 @@ test('the types check the names and arguments of timers, effects and messages', 
     },
   };
   expect(defineDatabase({ migrations: [], commands, effects }).effects).toBe(effects);
+});
+
+test('functions that are written within `defineDatabase` have their names checked without annotations', () => {
+  const { commands } = defineDatabase({
+    migrations: [],
+    commands: {
+      expire: (db, email: string) => db.prepare('DELETE FROM invites WHERE email = ?').run(email).changes,
+      invite(db, email: string) {
+        // @ts-expect-error The name is misspelt.
+        db.schedule(0, 'expier', email);
+        // @ts-expect-error So is this one.
+        db.effect('male', [email]);
+        // @ts-expect-error And this one.
+        db.effect('mail', [email], { failed: 'expier' });
+        db.effect('mail', [email], { failed: 'expire' });
+        return db.schedule(0, 'expire', email);
+      },
+    },
+    effects: {
+      async mail(email: string) {
+        expectTypeOf(await this.instance.expire(email)).toEqualTypeOf<number>();
+      },
+    },
+  });
+  expectTypeOf(commands.invite).returns.toEqualTypeOf<string>();
 });

@@ -47,5 +47,3 @@ export function machineHandlerOf(groups: KvGroups): Level3Handler {
 export function groupsOfMachine(machine: AnyMachine): KvGroups {
   return storesOfMachines(machinesByName({ machine })).groups;
 }
-
-export { decodeAnyBatch } from './legacy/member-batch.js';

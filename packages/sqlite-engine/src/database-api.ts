@@ -109,7 +109,7 @@ export interface Database<Code = unknown, Receivers = unknown> {
 export type SqlFunctions = Readonly<Record<string, (db: Database, ...args: never[]) => unknown>>;
 
 /** Those functions as a program calls them. */
-export type SqlCalls<Functions extends SqlFunctions> = {
+export type SqlCalls<Functions extends object> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (db: never, ...args: infer Args) => infer Result
     ? (...args: Args) => Promise<Result>
     : never;

@@ -47,6 +47,12 @@ const SHORTHANDS = [
   'AsParts',
   'ListedTypes',
   'UntypedIndexes',
+  'Linked',
+  'TimerCall',
+  'EffectCall',
+  'MessageTo',
+  'WithCheckedNames',
+  'Unchecked',
 ];
 
 /** One line for each type that neither the entry point that needs it nor `flotilla` itself exports. */

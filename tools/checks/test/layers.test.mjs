@@ -126,7 +126,7 @@ test('the single database is loaded only on demand', () => {
 test('only the files that assemble machines import the code of cluster level 3', () => {
   const isLegacy = (path) => path.startsWith('packages/machine/src/legacy/');
   const found = importsOf('packages/machine/src/').filter(({ file, target }) => isLegacy(target) && !isLegacy(file));
-  expect(found.map(({ file }) => posix.basename(file)).toSorted()).toEqual([
+  expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
     'instances.ts',
     'internal.ts',
     'stores.ts',

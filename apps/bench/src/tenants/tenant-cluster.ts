@@ -55,9 +55,11 @@ export class TenantCluster implements AsyncDisposable {
   }
 
   /** Creates the tenants from `from` to before `to`. Each member creates a third, with so many callers. */
-  async create(from: number, to: number, callers: number): Promise<void> {
+  async create(from: number, to: number, callers: number, remind = false): Promise<void> {
     const startOf = (third: number): number => from + Math.ceil((third * (to - from)) / 3);
-    await Promise.all(this.members.map((member, at) => member.call('create', startOf(at), startOf(at + 1), callers)));
+    await Promise.all(
+      this.members.map((member, at) => member.call('create', startOf(at), startOf(at + 1), callers, remind)),
+    );
   }
 
   leaderOf(tenant: number): Promise<Member> {

@@ -10,6 +10,7 @@ export const commands = {
   fill: (db: Database, rows: number): void =>
     db.exec(`WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
              INSERT INTO rows (value) SELECT randomblob(1000) FROM n`),
+  remind: (db: Database): void => void db.schedule(db.now + 86_400_000, 'run', ''),
   run: (db: Database, sql: string): void => db.exec(sql),
 };
 

@@ -25,7 +25,8 @@ export interface TenantProcess {
   leads(tenant: number): Promise<boolean>;
   /** Of all tenants. */
   dataBytes(): Promise<number>;
-  create(from: number, to: number, callers: number): Promise<void>;
+  /** With `remind`, each gets a timer instead of a row. */
+  create(from: number, to: number, callers: number, remind?: boolean): Promise<void>;
   fill(tenant: number, mib: number): Promise<void>;
   run(tenant: number, sql: string): Promise<void>;
   /** Inserts small rows into tenants at random, or reads their last, until `endLoad`. */
@@ -69,10 +70,10 @@ answerCalls<TenantProcess>({
     );
     return reports.reduce((sum, { tenants }) => sum + tenants.bytes, 0);
   },
-  async create(from, to, callers) {
+  async create(from, to, callers, remind) {
     let next = from;
     const caller = async (): Promise<void> => {
-      while (next < to) await tenant(next++).insert(SMALL);
+      while (next < to) await (remind === true ? tenant(next++).remind() : tenant(next++).insert(SMALL));
     };
     await Promise.all(Array.from({ length: callers }, caller));
   },

@@ -31,15 +31,19 @@ async function measure(flags: Flags): Promise<Table> {
   await cluster.restart(false);
   await cluster.create(active, count, callers);
   const full = await idleCost(cluster);
+  await cluster.create(0, count, callers, true);
+  const timed = await idleCost(cluster);
   const many = `${cellText(count)} tenants`;
   return {
     rows: [
       ...rates,
       compared(`processor time at rest with ${many}, ms per s`, full.restMs, 'none', empty.restMs),
       compared(`processor time of a restart with ${many}, ms`, full.startMs, 'none', empty.startMs),
+      compared(`processor time of a restart with a timer in each, ms`, timed.startMs, 'no timers', full.startMs),
     ],
     notes: [
       `An idle tenant took ${cellText((full.heap - empty.heap) / count)} bytes of heap, and ${cellText((full.buffers - empty.buffers) / count)} bytes outside it. ` +
+        `A timer in it took ${cellText((timed.heap + timed.buffers - full.heap - full.buffers) / count)} bytes more. ` +
         `After ${pausesMs.length} kills of a leader, the longest call took ${cellText(median(pausesMs))} ms in the median, and at most ${cellText(Math.max(...pausesMs))} ms.`,
     ],
   };

@@ -1,4 +1,4 @@
-// The effects and messages of typed machines that wait in a backup. A restored cluster runs them as soon as it starts.
+// The effects and messages of instances and tenants that wait in a backup. A restored cluster runs them when it starts.
 import { type BackupParts, sum } from '@flotilla/kv/internal/backup';
 import { RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
 import { AWAITED_PREFIX, decodeOutboxItem, MAILBOX, OUTBOX_PREFIX } from '@flotilla/machine-format/internal';

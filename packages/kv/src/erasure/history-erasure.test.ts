@@ -13,12 +13,8 @@ test('a round notes the time in the history although instances cannot be stored 
     submit: (_group: number, _entry: unknown, sink: { applied(): void }) => (counts.entries++, sink.applied()),
   };
   const calls = { dropOverwritten: () => Promise.reject(new Error(`attempt ${++counts.attempts}`)) };
-  const groups = { quota: new StorageQuota(), machine: () => ({ store }) };
-  const erasure = new HistoryErasure(
-    { node, calls, groups, runtime } as never,
-    undefined,
-    new AbortController().signal,
-  );
+  const groups = { calls, quota: new StorageQuota(), machine: () => ({ store }) };
+  const erasure = new HistoryErasure({ node, groups, runtime } as never, undefined, new AbortController().signal);
   const { signal } = new AbortController();
   await erasure.expire(1, signal);
   expect(counts).toEqual({ entries: 2, attempts: 1 });

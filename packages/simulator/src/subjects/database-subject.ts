@@ -1,31 +1,43 @@
-import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { type MachinesByName, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import type { Gateway } from '@flotilla/gateway';
 import { type DatabaseCode, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
-import { DATABASES, MACHINES, MIXED_BANK } from '../tenants/mixed-bank.js';
+import { DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
 import { BackupWorkload, type Bank } from './backup-workload.js';
 import { withRestoredCopy } from './restored-copy.js';
 import type { Subject } from './subject.js';
 
-/** Keys, a lock, a typed machine and two databases in one cluster, with backups. It needs Node or Deno. */
+/** Members that the faults restart get later releases. */
+const [DEPLOYS, STARTS_PER_DEPLOY] = [2, 6];
+
+/** Keys, a lock, a typed machine and two databases in one cluster, with backups and deploys. It needs Node or Deno. */
 export async function databaseSubject(): Promise<Subject> {
   const engine = await loadEngine();
-  const machines = machinesByName({ machines: MACHINES });
+  let starts = 0;
+  const nextRelease = (): MachinesByName =>
+    machinesByName({ machines: machinesAfter(Math.min(DEPLOYS, Math.floor(starts++ / STARTS_PER_DEPLOY))) });
   return {
     raisesLevelAtOnce: true,
-    application: { isOnDisk: true, open: (life) => new TenantProcess(life, engine, { machines, isChecked: true }) },
-    workload: (context) => new BackupWorkload(context, { ...MIXED_BANK, withRestored: restoringWith(engine) }),
+    application: {
+      isOnDisk: true,
+      open: (life) => new TenantProcess(life, engine, { machines: nextRelease(), isChecked: true }),
+    },
+    workload(context) {
+      starts = 0;
+      return new BackupWorkload(context, { ...MIXED_BANK, withRestored: restoringWith(engine) });
+    },
   };
 }
 
 function restoringWith(engine: TemporaryEngine): Bank['withRestored'] {
   return async (backup, runtime, read) => {
     using folder = engine.createFolder();
+    const machines = machinesAfter(DEPLOYS);
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
-    const { groups } = storesOfMachines(machinesByName({ machines: MACHINES }), { client, printsFailures: false });
+    const { groups } = storesOfMachines(machinesByName({ machines }), { client, printsFailures: false });
     const loaded = DATABASES.map(
-      async (name) => [name, await engine.loadDatabase(MACHINES[name] as object as DatabaseCode)] as const,
+      async (name) => [name, await engine.loadDatabase(machines[name] as object as DatabaseCode)] as const,
     );
     const databases = new Map(await Promise.all(loaded));
     const parts = { groups, runtime, databases, client, isOfTenantsAlone: false, markFolder: () => Promise.resolve() };

@@ -1,8 +1,10 @@
-// A bank whose accounts are tenants of two databases, instances of a machine, and keys.
+// A bank whose accounts are tenants of two databases, instances of a machine, and keys. They pay each other by
+// messages.
 import type { FlotillaClient } from '@flotilla/client';
 import { type AnyMachine, defineMachine } from '@flotilla/machine';
 import { databaseMachine } from '@flotilla/machine/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { violated } from '../invariants/invariant.js';
 import { type Account, type Bank, TIMEOUT_MS } from '../subjects/backup-workload.js';
@@ -13,38 +15,94 @@ const KINDS = ['savings', 'loans', 'wallet'] as const;
 const KEYS = ['key 0', 'key 1', 'ada'];
 const RECEIPTS = '{till}/';
 /** The bytes beside a transfer. The last takes several entries of the log, and several steps of a copy. */
-const PADDING = [...Array.from({ length: 40 }, () => 0), 5_000, 5_000, 5_000, 700_000];
+const PADDING = [...Array.from({ length: 40 }, () => 0), 5_000, 5_000, 5_000, 1_300_000];
+
+/** How a tenant pays: at once, by a timer, or after an effect. */
+const WAYS = ['message', 'message', 'timer', 'effect'] as const;
+const POLL_MS = 250;
+
+interface Payment {
+  readonly number: number;
+  readonly to: readonly [kind: string, key: string];
+  readonly amount: number;
+}
+
+/** `pending` counts the payments that wait for a timer or an effect. */
+type LedgerAccount = Account & { readonly pending: number };
+
+function pay(db: Database, { to, amount }: Payment, command = 'credit'): void {
+  db.prepare('INSERT INTO amounts VALUES (?)').run(-amount);
+  db.send(...to, command, amount);
+}
+
+function release(db: Database, payment: Payment): void {
+  const { changes } = db.prepare('DELETE FROM pending WHERE number = ?').run(payment.number);
+  // A second run shows in the sum.
+  db.prepare('INSERT INTO amounts VALUES (?)').run(1 - changes);
+  pay(db, payment);
+}
 
 const ledger = {
-  migrations: ['CREATE TABLE transfers (number INTEGER); CREATE TABLE padding (id INTEGER PRIMARY KEY, text TEXT)'],
+  migrations: [
+    `CREATE TABLE transfers (number INTEGER); CREATE TABLE amounts (amount INTEGER); CREATE TABLE pending (number INTEGER);
+     CREATE TABLE padding (id INTEGER PRIMARY KEY, text TEXT)`,
+  ],
   commands: {
-    transfer(db: Database, number: number, padding: number) {
+    transfer(db: Database, payment: Payment, way: (typeof WAYS)[number], padding: number) {
+      const { number } = payment;
       db.prepare('INSERT INTO transfers VALUES (?)').run(number);
       db.prepare('REPLACE INTO padding VALUES (?, ?)').run(number % 2, `${number} `.repeat(padding / 4));
+      if (way === 'message') return pay(db, payment);
+      db.prepare('INSERT INTO pending VALUES (?)').run(number);
+      if (way === 'timer') db.schedule(db.now + (number % 500), 'release', payment);
+      else db.effect('clear', [payment], { done: 'cleared' });
+    },
+    release,
+    cleared: (db: Database, _result: undefined, payment: Payment) => release(db, payment),
+    credit: (db: Database, amount: number) => void db.prepare('INSERT INTO amounts VALUES (?)').run(amount),
+    /** Its leader refuses it, if the receiver lacks the command. */
+    pay,
+    payAndUndo(db: Database, payment: Payment) {
+      db.exec('SAVEPOINT undone');
+      pay(db, payment);
+      db.exec('ROLLBACK TO undone');
     },
   },
   queries: {
-    account: (db: Database): Account => ({
-      balance: 0,
-      transfers: db
-        .prepare<{ number: number }>('SELECT number FROM transfers')
-        .all()
-        .map(({ number }) => number),
-    }),
+    account(db: Database): LedgerAccount {
+      const numberOf = (sql: string): number => db.prepare<{ n: number }>(sql).get()?.n ?? 0;
+      return {
+        balance: numberOf('SELECT sum(amount) AS n FROM amounts'),
+        pending: numberOf('SELECT count(*) AS n FROM pending'),
+        transfers: db
+          .prepare<{ number: number }>('SELECT number FROM transfers')
+          .all()
+          .map(({ number }) => number),
+      };
+    },
   },
+  effects: { clear: () => Promise.resolve() },
 };
 
 const wallet = /* @__PURE__ */ defineMachine({
-  initial: () => ({ balance: 0, transfers: [] as number[] }),
-  commands: { transfer: (state, number: number) => void state.transfers.push(number) },
-  queries: { account: (state): Account => state },
+  initial: () => ({ balance: 0, pending: 0, transfers: [] as number[] }),
+  commands: {
+    transfer(state, { number, to, amount }: Payment) {
+      state.transfers.push(number);
+      state.balance -= amount;
+      this.send(...to, 'credit', amount);
+    },
+    credit: (state, amount: number) => void (state.balance += amount),
+  },
+  queries: { account: (state): LedgerAccount => state },
 });
 
-export const MACHINES: Readonly<Record<(typeof KINDS)[number], AnyMachine>> = {
-  savings: /* @__PURE__ */ databaseMachine(ledger, {}),
-  loans: /* @__PURE__ */ databaseMachine(ledger, {}),
-  wallet,
-};
+/** @param deploys Each has added a migration */
+export function machinesAfter(deploys: number): Readonly<Record<(typeof KINDS)[number], AnyMachine>> {
+  const added = Array.from({ length: deploys }, (_, at) => `ALTER TABLE amounts ADD COLUMN note${at} AS (amount)`);
+  const database = (): AnyMachine => databaseMachine({ ...ledger, migrations: [...ledger.migrations, ...added] }, {});
+  return { savings: database(), loans: database(), wallet };
+}
 
 export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
   level: FeatureLevel.databases,
@@ -57,20 +115,35 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
         async (lock) => void (await client.put(RECEIPTS + number, '', { ...wait, lock })),
       );
     if (prng.chance(0.1)) return void (await client.put(RECEIPTS + number, '', wait));
-    const [accounts, key] = [client.machine<typeof ledger>(prng.pick(KINDS)), prng.pick(KEYS)];
-    if (prng.chance(0.8)) return await accounts.of(key, wait).transfer(number, prng.pick(PADDING));
+    const [kind, key] = [prng.pick(KINDS), prng.pick(KEYS)];
+    const accounts = client.machine<typeof ledger>(kind);
+    const payment: Payment = { number, to: [prng.pick(KINDS), prng.pick(KEYS)], amount: prng.integer(2, 1_000_000) };
+    const [account, way] = [accounts.of(key, wait), prng.pick(WAYS)];
+    // These may share a batch with the transfer, and must change nothing.
+    const others =
+      kind === 'wallet' || prng.chance(0.7) ? [] : [account.payAndUndo(payment), account.pay(payment, 'misspelt')];
+    void Promise.allSettled(others);
+    if (prng.chance(0.8)) return await account.transfer(payment, way, prng.pick(PADDING));
     // A follower that is there first must see the transfer.
     let isSent = false;
     for await (const { transfers } of accounts.follow(key, { query: 'account' })) {
       if (transfers.includes(number)) return;
-      if (!isSent) await accounts.of(key, wait).transfer(number, 0);
+      if (!isSent) await account.transfer(payment, way, 0);
       isSent = true;
     }
     violated('backup', 'a follower has ended by itself');
   },
-  async accountsOf(client) {
-    const accounts = KINDS.flatMap((kind) => KEYS.map((key) => client.machine<typeof ledger>(kind).of(key).account()));
-    return [...(await Promise.all(accounts)), await receiptsOf(client)];
+  async accountsOf(client, runtime) {
+    const all = KINDS.flatMap((kind) => KEYS.map((key) => ({ accounts: client.machine<typeof ledger>(kind), key })));
+    // A credit sends nothing, so an outbox that is empty once nothing is pending stays empty.
+    for (const { accounts, key } of all) {
+      while ((await accounts.of(key).account()).pending > 0) await delay(runtime, POLL_MS);
+      while ((await accounts.show(key))?.outbox.length) await delay(runtime, POLL_MS);
+    }
+    return [
+      ...(await Promise.all(all.map(({ accounts, key }) => accounts.of(key).account()))),
+      await receiptsOf(client),
+    ];
   },
 };
 

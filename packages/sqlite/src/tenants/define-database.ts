@@ -13,7 +13,7 @@ import {
 } from '@flotilla/sqlite-engine/internal';
 import { type DatabaseSource, PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { SqlFunctions } from '../sqlite-api.js';
-import type { DatabaseDefinition, DefinedDatabase } from './tenants-api.js';
+import type { DatabaseDefinition, DefinedDatabase, WithCheckedNames } from './tenants-api.js';
 
 /** A tenant with some tables needs this much, and a change of a larger one could not be read from its WAL. */
 const TENANT_BYTES = { least: 65_536, most: 32 * 2 ** 30 };
@@ -32,8 +32,13 @@ const TENANT_BYTES = { least: 65_536, most: 32 * 2 ** 30 };
  * const member = await replicate({ machines: { notes }, listen: 'ws://127.0.0.1:7101', folder: 'data' });
  * await member.machine('notes').of('acme').add('hello');
  */
-export function defineDatabase<Commands extends SqlFunctions, Queries extends SqlFunctions = Record<never, never>>(
-  definition: DatabaseDefinition<Commands, Queries>,
+export function defineDatabase<
+  Commands extends SqlFunctions,
+  Queries extends SqlFunctions = Record<never, never>,
+  Names extends PropertyKey = string,
+  EffectNames extends PropertyKey = string,
+>(
+  definition: DatabaseDefinition<Commands, Queries> & WithCheckedNames<Names, EffectNames>,
 ): DefinedDatabase<Commands, Queries> {
   const { schemas } = record('definition', definition);
   const { migrations, commands, queries = {}, tenantBytesMax = TENANT_BYTES_DEFAULT } = definition;

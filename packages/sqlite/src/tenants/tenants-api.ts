@@ -2,7 +2,7 @@ import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
 import type { EffectContext, Machine, Member, TenantCopies } from '@flotilla/machine';
 import type { Effects } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
-import type { SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
+import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
 export type { CopyFromOptions, CopyToOptions } from '@flotilla/machine';
 
@@ -25,6 +25,20 @@ export interface DatabaseDefinition<Commands extends SqlFunctions, Queries exten
   readonly module?: URL | string;
   /** No command may make a tenant larger than this, unless it only deletes (default 4 GiB). */
   readonly tenantBytesMax?: number;
+}
+
+type Unchecked<Names extends PropertyKey> = Record<Names, (...args: unknown[]) => never>;
+
+/**
+ * Gives the commands that are written in place a `db` that checks names. Their arguments are not known yet, since the
+ * types of those commands are still being inferred.
+ */
+export interface WithCheckedNames<Names extends PropertyKey, EffectNames extends PropertyKey> {
+  readonly commands: Record<
+    Names,
+    (db: Database<{ commands: Unchecked<Names>; effects: Unchecked<EffectNames> }>, ...args: never[]) => unknown
+  >;
+  readonly effects?: Record<EffectNames, unknown> | undefined;
 }
 
 /** What `defineDatabase` returns. */

@@ -1,6 +1,5 @@
 import { convert, hex, list, rest, struct, trailing, varint } from '@flotilla/bytes/internal';
-import type { SnapshotStore } from '@flotilla/storage';
-import type { Catalog } from '@flotilla/storage';
+import type { Catalog, SnapshotStore } from '@flotilla/storage';
 import {
   type CatalogChange,
   CatalogKey,

@@ -156,7 +156,7 @@ describe('commands of group 0', () => {
 
   test('a command of a later format version is refused', () => {
     const bytes = encodeMetadataEntry({ kind: 'epoch-bump', node: 1 });
-    bytes[0] = 9;
+    bytes[0] = 99;
     expect(() => decodeMetadataEntry(bytes)).toThrow(/IncompatibleVersion/);
   });
 

@@ -77,7 +77,7 @@ describe('the state machine of group 0', () => {
     machine.apply(commands(1, found));
     const before = machine.state;
     expect(() => machine.apply([{ index: 2, term: 1, data: new Uint8Array([1, 250]) }])).toThrow(/MalformedFrame/);
-    expect(() => machine.apply([{ index: 2, term: 1, data: new Uint8Array([9]) }])).toThrow(/IncompatibleVersion/);
+    expect(() => machine.apply([{ index: 2, term: 1, data: new Uint8Array([99]) }])).toThrow(/IncompatibleVersion/);
     expect(machine.state).toBe(before);
   });
 
@@ -88,7 +88,7 @@ describe('the state machine of group 0', () => {
     });
     const machine = new MetadataStateMachine({ user: texts, listener: () => undefined });
     expect(machine.refusal(new Uint8Array([1, 250]))).toMatchObject({ code: 'MalformedFrame' });
-    expect(machine.refusal(new Uint8Array([9]))).toMatchObject({ code: 'IncompatibleVersion' });
+    expect(machine.refusal(new Uint8Array([99]))).toMatchObject({ code: 'IncompatibleVersion' });
     expect(machine.refusal(encodeMetadataEntry(user('')))).toMatchObject({ code: 'InvalidArgument' });
     expect(machine.refusal(encodeMetadataEntry(user('one')))).toBeUndefined();
   });

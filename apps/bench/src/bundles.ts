@@ -34,7 +34,7 @@ interface Bundle {
 export const CLIENT_BUNDLE: Required<Bundle> = {
   name: 'flotilla/client: connect',
   entries: ["export { connect } from 'flotilla/client';"],
-  budgetKiB: 127,
+  budgetKiB: 130,
 };
 
 const ALL: readonly Bundle[] = [

@@ -15,10 +15,12 @@ async function served(httpApi: 'local' | 'token', options: object = {}) {
 }
 
 test.skipIf(findChromium() === undefined)(
-  'the console shows the servers of 64 groups on its first screen, the disk, and the rows of a tenant as text',
+  'the console shows the servers of 64 groups on its first screen, the disk, and the rows and work of a tenant as text',
   async () => {
     const { http, tenants } = await served('local', { numGroups: 64 });
     await tenants.of('acme').add(MARKUP);
+    await tenants.of('acme').refuseSoon('<b>no</b>');
+    await tenants.of('acme').addAt(Date.now() + 3_600_000, 'later');
     await tenants.of('acme').fill(30);
     await using browser = await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] });
     const page = await browser.newPage({ viewport: { width: 1_280, height: 800 } });
@@ -30,6 +32,8 @@ test.skipIf(findChromium() === undefined)(
     await page.getByRole('button', { name: 'Open' }).click();
     await page.getByText('Rows 1 to 20').waitFor();
     expect([await page.getByText(MARKUP).count(), await page.locator('img').count()]).toEqual([1, 0]);
+    await page.getByText('add("later")').waitFor();
+    await page.getByText('Error: <b>no</b>').waitFor();
     await page.getByRole('button', { name: 'Next' }).click();
     await page.getByText('Rows 21 to 31').waitFor();
     await page.getByRole('button', { name: 'flotilla_migrations' }).click();
@@ -136,10 +140,10 @@ test('a backup over HTTP that lacks a tenant is whole, and the member warns of i
   await running[0]!.until('it warns', () => running[0]!.output.includes('storage.backup_incomplete'));
 });
 
-test.each(['HTTP', 'a client that then closes'])('backups that are left free their places: %s', async (way) => {
+test.each(['HTTP', 'a client that then closes'])('backups that are left free their slots: %s', async (way) => {
   const { http, tenants, addresses } = await served('local', { numGroups: 1 });
   await tenants.of('a', PATIENT).fill(200_000);
-  // A member has 64 places.
+  // A member has 64 slots.
   for (let left = 0; left < 66; left++) {
     await using client = await connectTo(addresses);
     let bytes = 0;

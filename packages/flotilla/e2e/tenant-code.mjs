@@ -10,6 +10,11 @@ export const migrations = [
 const counting = (count) => `WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${count})`;
 
 export const commands = {
+  addAt: (db, atMs, name) => db.schedule(atMs, 'add', name),
+  refuseSoon: (db, reason) => db.schedule(0, 'refuse', reason),
+  refuse(_db, reason) {
+    throw new Error(reason);
+  },
   add: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').get(name).number,
   addByRun: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').run(name).changes,
   /** No interruption reaches the recursion in a view. */

@@ -25,6 +25,8 @@ export const PATIENT = { timeoutMs: 120_000 };
 interface Code {
   migrations: string[];
   commands: Record<'add' | 'addByRun', (db: never, name: string) => number> & {
+    addAt(db: never, atMs: number, name: string): string;
+    refuseSoon(db: never, reason: string): string;
     fill(db: never, count: number): void;
     grow(db: never, bytes: number): number;
     spin(db: never): void;

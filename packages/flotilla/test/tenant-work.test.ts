@@ -297,7 +297,7 @@ test('the types check the names and arguments of timers, effects and messages', 
 });
 
 test('functions that are written within `defineDatabase` have their names checked without annotations', () => {
-  const { commands } = defineDatabase({
+  const { commands, queries } = defineDatabase({
     migrations: [],
     commands: {
       expire: (db, email: string) => db.prepare('DELETE FROM invites WHERE email = ?').run(email).changes,
@@ -312,6 +312,7 @@ test('functions that are written within `defineDatabase` have their names checke
         return db.schedule(0, 'expire', email);
       },
     },
+    queries: { key: (db, times: number) => db.key?.repeat(times) },
     effects: {
       async mail(email: string) {
         expectTypeOf(await this.instance.expire(email)).toEqualTypeOf<number>();
@@ -319,4 +320,5 @@ test('functions that are written within `defineDatabase` have their names checke
     },
   });
   expectTypeOf(commands.invite).returns.toEqualTypeOf<string>();
+  expectTypeOf(queries!.key).returns.toEqualTypeOf<string | undefined>();
 });

@@ -46,7 +46,7 @@ export function saveExamples(name) {
   for (const { file, code } of [...examples, ...commentExamples]) {
     writeFileSync(join(folder, file), code);
     // Another example may import it by the name in its first line.
-    const [, own] = /^\/\/ (\w+\.mts)\n/.exec(code) ?? [];
+    const [, own] = /^\/\/ (\w+\.m?ts)\n/.exec(code) ?? [];
     if (own !== undefined) writeFileSync(join(folder, own), code);
   }
   return folder;

@@ -1,33 +1,21 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
 import { Field, Listing, Outcome, type Page, type Search } from './listing.js';
 import { MachineTotals, useMachineTotals } from './machine-totals.js';
-import { countText, dueText, jsonText, printable } from './shown-text.js';
+import { jsonText, printable } from './shown-text.js';
 import { StoredText } from './stored-text.js';
 import { useReading } from './use-reading.js';
-import { callText, type Failure, type InstanceName, itemText, type OutboxItem } from './work-item.js';
+import type { InstanceName } from './work-item.js';
+import { timerCountText, type Work, WorkTables } from './work-tables.js';
 
 const STATE_PREVIEW_CHARACTERS = 2_000;
 
-/** `args` is missing from a failure if they were too long to keep. */
-interface Timer {
-  readonly atMs: number;
-  readonly command: string;
-  readonly args?: readonly unknown[];
-}
-
 /** An instance as the HTTP API shows it. */
-interface Report {
+interface Report extends Work {
   readonly state: unknown;
   readonly version: number;
   readonly changedAtMs: number;
-  readonly timerCount: number;
-  readonly timers: readonly Timer[];
-  readonly failedTimers: readonly (Timer & { readonly failedAtMs: number; readonly error: Failure })[];
-  readonly outbox: readonly OutboxItem[];
-  readonly outboxFailures: readonly OutboxItem[];
 }
 
 export interface MachinesViewProps {
@@ -102,39 +90,16 @@ function InstanceReport({ api, name }: { readonly api: ApiReader; readonly name:
   const reading = useReading((signal) => api.get<Report>('instance', { ...name }, signal), [name]);
   const { answer, atMs: nowMs = 0 } = reading;
   if (answer === undefined) return <Outcome reading={reading}>{null}</Outcome>;
-  const { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures } = answer;
-  const due = timers.map(({ atMs, command, args }) => [
-    <StoredText text={callText(command, args)} />,
-    atMs === 0 ? '' : new Date(atMs).toLocaleString(),
-    dueText(atMs, nowMs),
-  ]);
-  const failed = [
-    ...failedTimers.map(({ command, args, failedAtMs, error }) => rowOf(callText(command, args), failedAtMs, error)),
-    ...outboxFailures.map(rowOfItem),
-  ];
+  const { state, version, changedAtMs } = answer;
   return (
     <div class="report">
       <p class="note">
-        Version {version} · changed {new Date(changedAtMs).toLocaleString()} · {countText(timerCount, 'timer')}
-        {timerCount > timers.length ? `, of which the next ${timers.length} are shown` : ''}
+        Version {version} · changed {new Date(changedAtMs).toLocaleString()} · {timerCountText(answer)}
       </p>
       <div class="state">
         <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
       </div>
-      {due.length === 0 ? null : <Table of="texts" titles={['Timer', 'Time', 'Due']} rows={due} />}
-      {outbox.length === 0 ? null : (
-        <Table of="texts" titles={['Effect or message', 'Since', 'Last error']} rows={outbox.map(rowOfItem)} />
-      )}
-      {failed.length === 0 ? null : <Table of="texts" titles={['Failed', 'Time', 'Error']} rows={failed} />}
+      <WorkTables work={answer} nowMs={nowMs} />
     </div>
   );
-}
-
-function rowOfItem(item: OutboxItem): (VNode | string)[] {
-  return rowOf(itemText(item), item.createdAtMs, item.error);
-}
-
-function rowOf(call: string, atMs: number, error: Failure | undefined): (VNode | string)[] {
-  const why = error ? <StoredText text={`${error.name}: ${error.message}`} /> : '';
-  return [<StoredText text={call} />, new Date(atMs).toLocaleString(), why];
 }

@@ -5,6 +5,7 @@ import type { ApiReader } from './api-reader.js';
 import { Outcome } from './listing.js';
 import { printable } from './shown-text.js';
 import { useReading } from './use-reading.js';
+import { timerCountText, type Work, WorkTables } from './work-tables.js';
 
 /** As the HTTP API gives it. */
 interface Rows {
@@ -25,12 +26,14 @@ interface TenantViewProps {
   readonly close: () => void;
 }
 
-/** One tenant, read-only: its tables, and their rows in pages. */
+/** One tenant, read-only: its tables with their rows in pages, its timers, and its waiting and failed work. */
 export function TenantView({ api, tenant, title, close }: TenantViewProps): VNode {
   const [wanted, show] = useState<{ readonly table?: string | undefined; readonly offset: number }>({ offset: 0 });
   const { offset } = wanted;
   const query = { ...tenant, table: wanted.table, offset: String(offset), limit: String(PAGE_ROWS) };
   const reading = useReading((signal) => api.get<Rows>('tenant/rows', query, signal), [wanted]);
+  const instance = { machine: tenant.database, key: tenant.key };
+  const work = useReading((signal) => api.get<Work>('instance', instance, signal), [wanted]);
   const { tables = [], table, columns = [], rows = [], hasMore = false } = reading.answer ?? {};
   const move = (by: number): void => show({ table: table ?? undefined, offset: offset + by });
   return (
@@ -72,6 +75,14 @@ export function TenantView({ api, tenant, title, close }: TenantViewProps): VNod
           Next
         </button>
       </div>
+      <Outcome reading={work}>
+        {work.answer === undefined ? null : (
+          <div class="report">
+            <p class="note">{timerCountText(work.answer)}</p>
+            <WorkTables work={work.answer} nowMs={work.atMs ?? 0} />
+          </div>
+        )}
+      </Outcome>
     </section>
   );
 }

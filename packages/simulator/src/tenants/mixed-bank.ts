@@ -19,7 +19,7 @@ const PADDING = [...Array.from({ length: 40 }, () => 0), 5_000, 5_000, 5_000, 1_
 
 /** How a tenant pays: at once, by a timer, or after an effect. */
 const WAYS = ['message', 'message', 'timer', 'effect'] as const;
-const POLL_MS = 250;
+const [POLL_MS, PATIENCE_MS] = [250, 120_000];
 
 interface Payment {
   readonly number: number;
@@ -136,9 +136,12 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
   async accountsOf(client, runtime) {
     const all = KINDS.flatMap((kind) => KEYS.map((key) => ({ accounts: client.machine<typeof ledger>(kind), key })));
     // A credit sends nothing, so an outbox that is empty once nothing is pending stays empty.
+    const until = runtime.now() + PATIENCE_MS;
     for (const { accounts, key } of all) {
-      while ((await accounts.of(key).account()).pending > 0) await delay(runtime, POLL_MS);
-      while ((await accounts.show(key))?.outbox.length) await delay(runtime, POLL_MS);
+      while ((await accounts.of(key).account()).pending > 0 || (await accounts.show(key))?.outbox.length) {
+        if (runtime.now() > until) violated('backup', `a payment of "${key}" never ends`);
+        await delay(runtime, POLL_MS);
+      }
     }
     return [
       ...(await Promise.all(all.map(({ accounts, key }) => accounts.of(key).account()))),

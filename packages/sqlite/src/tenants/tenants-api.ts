@@ -38,6 +38,7 @@ export interface WithCheckedNames<Names extends PropertyKey, EffectNames extends
     Names,
     (db: Database<{ commands: Unchecked<Names>; effects: Unchecked<EffectNames> }>, ...args: never[]) => unknown
   >;
+  readonly queries?: SqlFunctions;
   readonly effects?: Record<EffectNames, unknown> | undefined;
 }
 

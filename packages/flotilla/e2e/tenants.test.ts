@@ -211,6 +211,18 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
   expect(await tenants.of('second').add('next')).toBe(5_001);
 });
 
+test('an operator finds a timer that a full tenant holds up, and drops it', async () => {
+  const members = await tenantMembers(1, 1, { tenantBytesMax: 262_144 });
+  await members.start(0);
+  const { tenants } = await members.connect();
+  await tenants.of('acme').addAt(0, 'x'.repeat(100_000));
+  await tenants.of('acme').addAt(0, 'y'.repeat(100_000));
+  await until('the status names the tenant', async () => (await members.flotilla('status')).output.includes('"acme"'));
+  const [, id] = /timer (\S+): add/.exec(await members.output('machine show default acme'))!;
+  await members.output(`machine drop default ${id} --timer-of acme`);
+  expect((await members.flotilla(`machine drop default ${id} --timer-of acme`)).code).toBe(3);
+});
+
 test('below level 9, a command with an idempotency key that came during a backup does not run again after the restore', async () => {
   const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
   await start(0, { maxClusterLevel: 8 });

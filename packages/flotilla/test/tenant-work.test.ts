@@ -67,6 +67,9 @@ const team = defineDatabase({
       mails.push(text);
       return `sent ${text}`;
     },
+    async call(...steps: Step[]) {
+      await this.instance.run(...steps);
+    },
     async stream(words: string[]) {
       for (const word of words) void this.instance.note(word);
       return (await this.instance.texts()).length;
@@ -76,6 +79,9 @@ const team = defineDatabase({
 const echo = defineMachine({
   initial: () => ({}),
   commands: {
+    later() {
+      return this.schedule(this.now + HOUR, 'echo', 'late');
+    },
     echo(_state, text: string) {
       this.send('team', this.sender?.key, 'heard', text);
     },
@@ -264,9 +270,39 @@ test('timers and messages wait while their tenant is full, cannot be migrated, o
     expect(await teams.of('odd').texts()).toEqual(['row', 'row', 'timer']);
   }));
 
+test('an operator drops a timer that never fits, and the later ones run', () =>
+  withCluster(async (cluster, wait) => {
+    const [teams, echoes] = [cluster.machine('team'), cluster.machine('echo')];
+    const [id] = await teams.of('a').run(['schedule', 0, 'run', FILL, FILL], ['schedule', 0, 'note', 'later']);
+    await wait(15_000);
+    expect(await teams.of('a').texts()).toEqual([]);
+    expect(await teams.dropWork('a', id as string)).toBe(true);
+    await cluster.idle();
+    expect([await teams.of('a').texts(), await teams.dropWork('a', id as string)]).toEqual([['later'], false]);
+
+    expect(await echoes.dropWork('e', await echoes.of('e').later())).toBe(true);
+    expect(await echoes.show('e')).toMatchObject({ timerCount: 0, timers: [] });
+  }));
+
+test('an effect uses up no attempts while its tenant is full', () =>
+  withCluster(async (cluster, wait) => {
+    const tenant = cluster.machine('team').of('a');
+    await tenant.run(FILL, ['effect', 'call', [FILL, INSERT], { attempts: 1, failed: 'failed' }]);
+    await wait(20_000);
+    await tenant.run('DELETE FROM notes');
+    await wait(40_000);
+    expect(await tenant.texts()).toEqual(['fill', 'row']);
+
+    await tenant.run(['effect', 'call', [['throw']], { attempts: 1, failed: 'failed' }]);
+    await cluster.idle();
+    expect(await tenant.texts()).toEqual(['fill', 'row', 'RangeError']);
+  }));
+
 test('a database in memory checks orders, and runs only a removal', async () => {
   await using teams = await sqliteInMemory({ ...code, numGroups: 1 });
-  await teams.of('a').run(INSERT, ['schedule', 0, 'note', 'never']);
+  const [id] = await teams.of('a').run(INSERT, ['schedule', 0, 'note', 'never']);
+  expect(await teams.of('b').run(['cancel', id])).toEqual([false]);
+  expect(await teams.of('a').run(['cancel', id], ['cancel', id])).toEqual([true, false]);
   await expect(teams.of('a').run(['schedule', 0, 'misspelt'])).rejects.toMatchObject({ code: 'InvalidArgument' });
   expect(await teams.of('a').texts()).toEqual(['row']);
   await teams.of('a').run(['remove']);

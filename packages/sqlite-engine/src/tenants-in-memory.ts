@@ -29,6 +29,8 @@ export class TenantsInMemory {
   readonly #limit: SizeLimit;
   readonly #effects: readonly string[];
   #timersSet = 0;
+  /** The ids of each tenant's timers and effects. They never run, so they wait until they are cancelled. */
+  readonly #waiting = new Map<string, Map<string, boolean>>();
   readonly #tenants = new Map<string, PlainConnection>();
 
   constructor(
@@ -60,7 +62,7 @@ export class TenantsInMemory {
             nowMs,
             timersSet: this.#timersSet,
             effects: this.#effects,
-            waiting: new Map(),
+            waiting: this.#waiting.get(key) ?? new Map<string, boolean>(),
             knowsAll: true,
           };
           const book = new OrderBook(facts, commands, systemRuntime);
@@ -75,8 +77,15 @@ export class TenantsInMemory {
           const connection = this.#tenants.get(key) ?? migratedInMemory(this.#migrations, key);
           const outcome = isCommand ? this.#runCommand(connection, call) : runQuery(connection, queries, call);
           this.#timersSet += book.orders.length;
-          if (isCommand && isReturned(outcome) && book.removesTenant) this.#tenants.delete(key);
-          else if (isCommand && isReturned(outcome)) this.#tenants.set(key, connection);
+          if (isCommand && isReturned(outcome) && book.removesTenant) {
+            this.#tenants.delete(key);
+            this.#waiting.delete(key);
+          } else if (isCommand && isReturned(outcome)) {
+            this.#tenants.set(key, connection);
+            this.#waiting.set(key, facts.waiting);
+            for (const { method, id } of book.orders)
+              facts.waiting.set(id, method === 'schedule' || method === 'effect');
+          }
           if (!this.#tenants.has(key)) connection.close();
           return settle(outcome);
         });

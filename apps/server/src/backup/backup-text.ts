@@ -22,6 +22,8 @@ export function warningsOf(exactness: Exactness, tenants: BackupTenants | undefi
     ...(exactness === 'exact' || exactness === 'tenants' ? [] : [exactnessText(exactness)]),
     ...(damaged.length === 0
       ? []
-      : [`the backup lacks ${damaged.length} of the tenants, since no member had a good copy: ${keys}`]),
+      : [
+          `the backup lacks ${damaged.length} of the tenants and their timers, since no member had a good copy: ${keys}`,
+        ]),
   ];
 }

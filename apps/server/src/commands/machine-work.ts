@@ -10,7 +10,7 @@ import { NotFound } from '../errors/exit-code.js';
 import { json, line, stdoutDrained } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
-type WorkOptions = ConnectionOptions & Pick<ListWorkOptions, 'state' | 'prefix'>;
+type WorkOptions = ConnectionOptions & Pick<ListWorkOptions, 'state' | 'prefix'> & { readonly timerOf?: string | true };
 
 type Selected = Pick<WorkItem, 'key' | 'id'>;
 
@@ -23,7 +23,10 @@ export function workCommands(): Command[] {
   return [
     listCommand(),
     orderCommand('retry', 'retried', 'run effects or messages now that pause, are parked, or have failed'),
-    orderCommand('drop', 'dropped', 'end effects or messages, and run their failed commands'),
+    orderCommand('drop', 'dropped', 'end effects or messages, and run their failed commands').option(
+      '--timer-of [key]',
+      'the id is that of a timer of this instance, from flotilla machine show',
+    ),
   ];
 }
 
@@ -55,14 +58,19 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
       if ((id === undefined) === (options.state === undefined))
         throw invalidArgument('id', 'give either an id or --state');
+      const { timerOf } = options;
+      if (timerOf !== undefined && id === undefined) throw invalidArgument('--timer-of', 'needs the id of a timer');
       const count = await withClient(options, async (client) => {
         const instances = client.machine(machine);
+        if (timerOf !== undefined)
+          return Number(await instances.dropWork(timerOf === true ? undefined : timerOf, id as string));
         const items = await selected(workIn(client, machine, options), id);
         return orderAll(items, (item) => instances[`${order}Work`](item.key, item.id));
       });
       if (id !== undefined && count === 0) {
+        const [what, where] = timerOf === undefined ? ['effect or message', 'work'] : ['timer', 'show'];
         throw new NotFound(
-          `the machine "${machine}" has no effect or message "${id}" to ${order}; see flotilla machine work`,
+          `the machine "${machine}" has no ${what} "${id}" to ${order}; see flotilla machine ${where}`,
         );
       }
       if (options.json === true) json({ [done]: count });

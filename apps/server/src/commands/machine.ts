@@ -54,11 +54,13 @@ function printReport(report: InstanceReport<object>): void {
   );
   for (const text of inspect(state, WHOLE).split('\n')) line(text);
   for (const timer of timers)
-    line(`${timer.atMs === 0 ? 'at once' : new Date(timer.atMs).toJSON()}  ${callText(timer)}`);
+    line(
+      `${timer.atMs === 0 ? 'at once' : new Date(timer.atMs).toJSON()}  timer ${printable(timer.id)}: ${callText(timer)}`,
+    );
   if (timerCount > timers.length) line(`and ${timerCount - timers.length} later timers`);
   for (const { failedAtMs, error, ...timer } of failedTimers) {
     line(
-      `${new Date(failedAtMs).toJSON()}  ${callText(timer)} failed: ${printable(`${error.name}: ${error.message}`)}`,
+      `${new Date(failedAtMs).toJSON()}  timer ${printable(timer.id)}: ${callText(timer)} failed: ${printable(`${error.name}: ${error.message}`)}`,
     );
   }
   for (const item of outbox) line(itemText(item, item.parked === true ? 'parked' : 'waiting'));

@@ -188,7 +188,7 @@ export interface Instances<M extends MachineTypes> {
   /**
    * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already
    * counts as delivered. For work that has failed, and for a failed timer, it deletes the record with its arguments.
-   * Resolves to whether the item was found. No token allows it.
+   * It cancels a timer that waits. Resolves to whether the item was found. No token allows it.
    */
   dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
 }

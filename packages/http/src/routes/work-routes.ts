@@ -47,7 +47,10 @@ export const WORK_ROUTES: readonly Route[] = [
     },
   }),
   orderRoute('retry', 'Runs an effect or a message now that pauses, is parked, or has failed. No token allows it.'),
-  orderRoute('drop', 'Ends an effect or a message, and runs its failed command. No token allows it.'),
+  orderRoute(
+    'drop',
+    'Ends an effect or a message, and runs its failed command. Or cancels a timer. No token allows it.',
+  ),
 ];
 
 function orderRoute(order: 'retry' | 'drop', summary: string): Route {

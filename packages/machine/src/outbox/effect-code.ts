@@ -6,6 +6,7 @@ import { onAbort, withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
+import { isDatabase } from '../databases/database.js';
 import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
@@ -21,6 +22,8 @@ import type { StoredItem } from './proposed-outbox.js';
 
 /** The pauses between attempts. Each is shortened at random by up to a quarter. */
 const PAUSES: Backoff = { firstMs: 1_000, maxMs: 60_000 };
+/** A tenant's trouble may last for days, and each attempt may call a service that costs money. */
+const PAUSES_FOR_TENANT: Backoff = { firstMs: 1_000, maxMs: 600_000 };
 /** The longest pause that an error can name (ms). */
 const RETRY_AFTER_MS_MAX = 86_400_000;
 
@@ -119,7 +122,8 @@ export class EffectCode {
       }
       span.fail(thrown);
       meter.ran(address.machine, 'effect', begun, false);
-      return this.#threw(address, item, thrown);
+      const isInTrouble = own?.hasMetTrouble === true && isDatabase(machines.get(address.machine));
+      return this.#threw(address, item, thrown, isInTrouble);
     } finally {
       isOver = true;
       own?.end();
@@ -153,17 +157,19 @@ export class EffectCode {
       : { kind: 'returned', result, trace };
   }
 
-  #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown): AttemptEnd {
+  #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown, isInTrouble: boolean): AttemptEnd {
     const error = failureOf(thrown, this.#parts.node.mayUse(FeatureLevel.streamedText));
     const stack = stackOf(thrown);
     const failures = item.failures + 1 - (item.retriedAfter ?? 0);
-    const final = fieldOf(thrown, 'retry') === false || failures >= (item.attempts ?? 0);
+    const final = fieldOf(thrown, 'retry') === false || (!isInTrouble && failures >= (item.attempts ?? 0));
     const fields = { ...eventFieldsOf(address, item), attempt: attemptOf(item), final, error: stack };
     reportEvent(this.#parts.node, { name: 'effect.failed', ...fields });
     // A final failure that no command hears of is printed when it is recorded.
     if (!final || item.failed !== undefined)
       this.#parts.printer?.failed(address, item.name, stack, final ? 'told' : 'retried');
     const timedOut = error.name === 'TimeoutError' || fieldOf(thrown, 'outcome') === 'unknown';
+    if (isInTrouble && !final)
+      return { kind: 'waitsForTenant', error, timedOut, pauseMs: backoffMs(PAUSES_FOR_TENANT, item.failures + 1) };
     return {
       kind: 'threw',
       error,

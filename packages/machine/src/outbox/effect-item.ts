@@ -25,6 +25,8 @@ export type AttemptEnd =
       /** Undefined if no attempt follows. */
       readonly pauseMs: number | undefined;
     }
+  /** It has thrown after its tenant was full, damaged or not migrated. That uses up none of the `attempts`. */
+  | { readonly kind: 'waitsForTenant'; readonly error: Failure; readonly timedOut: boolean; readonly pauseMs: number }
   /** Its member is stopping, and the grace has ended. */
   | { readonly kind: 'stopped' };
 

@@ -41,6 +41,7 @@ const END: Codec<AttemptEnd> = union('end of an attempt', {
   stopped: [3, {}],
   returnedWithDetails: [4, { result: VALUE, trace: optional(TEXT), resultLost: flag, hasWritten: flag }],
   cutOff: [5, {}],
+  waitsForTenant: [6, { error: FAILURE_WITH_DETAILS, timedOut: flag, pauseMs: varint }],
 });
 const SLOT_USE = struct<SlotUse>({ name: TEXT, running: varint, ticket: varint });
 

@@ -1,6 +1,6 @@
 import type { FlotillaClient, InstanceOptions, OpenTelemetry } from '@flotilla/client';
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { aborted, overloaded } from '@flotilla/errors/internal';
 import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call, encodeBatch, FeatureLevel } from '@flotilla/protocol/internal';
@@ -16,6 +16,11 @@ const PENDING_CALLS_MAX = 10_000;
 const PENDING_BYTES_MAX = 16 * 1_048_576;
 /** How often a call looks whether the cluster has reached its level (ms). */
 const LEVEL_POLL_MS = 100;
+const TROUBLES: ReadonlySet<ErrorCode | undefined> = new Set([
+  'QuotaExceeded',
+  'InvalidConfig',
+  'StorageCorrupt',
+] as const);
 
 type Kind = 'call' | 'query';
 
@@ -57,6 +62,8 @@ export class OwnInstance {
   hasWritten = false;
   /** Whether any call has reached the instance. */
   hasReached = false;
+  /** Whether its last calls were refused for a reason that only an operator or a deploy can end. */
+  hasMetTrouble = false;
   readonly #parts: OwnInstanceParts;
   readonly #caller: Caller;
   readonly #order: CallOrder;
@@ -197,6 +204,8 @@ export class OwnInstance {
       const outcomes = reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
       this.#isCutOff ||= outcomes.some(isEndOfAttempt);
       this.hasReached ||= !outcomes.every(isEndOfAttempt);
+      // A full tenant still answers queries.
+      this.hasMetTrouble = outcomes.some(isTrouble) || (this.hasMetTrouble && kind === 'query');
       return outcomes;
     } catch (error) {
       // The request may still be applied, so no later one could keep the order.
@@ -232,10 +241,18 @@ function attemptEnded(): Error {
 
 /** The leader refuses nothing else with this code. */
 function isEndOfAttempt(outcome: Uint8Array): boolean {
+  return refusalCodeOf(outcome) === 'Aborted';
+}
+
+function isTrouble(outcome: Uint8Array): boolean {
+  return TROUBLES.has(refusalCodeOf(outcome));
+}
+
+function refusalCodeOf(outcome: Uint8Array): ErrorCode | undefined {
   try {
     if (isRefusal(outcome)) settle(outcome);
-    return false;
+    return undefined;
   } catch (error) {
-    return isFlotillaError(error, 'Aborted');
+    return isFlotillaError(error) ? error.code : undefined;
   }
 }

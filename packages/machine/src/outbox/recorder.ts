@@ -86,6 +86,7 @@ export class Recorder {
     }
     const { pauseMs } = end;
     const ended = { ...item, runner: NO_RUNNER, crashes: 0, timedOut: end.timedOut || item.timedOut === true };
+    if (end.kind === 'waitsForTenant') ended.retriedAfter = (item.retriedAfter ?? 0) + 1;
     const error = withOutcome(end.error, ended);
     if (pauseMs === undefined) return outbox.end([{ suffix, item: ended, error }], nowMs);
     outbox.rewrite(suffix, { ...ended, failures: item.failures + 1, error, pauseMs, retryAtMs: nowMs + pauseMs });

@@ -1,7 +1,13 @@
-// What an operator can do with one effect or message, or with the record of a failure.
+// What an operator can do with one effect, message or timer, or with the record of a failure.
 import { badArgument } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { encodeChecked, FAILED_PREFIX, type Failure, workOfTimer } from '@flotilla/machine-format/internal';
+import {
+  encodeChecked,
+  FAILED_PREFIX,
+  type Failure,
+  TRACE_CONTEXT_PREFIX,
+  workOfTimer,
+} from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
 import { NO_RUNNER, withOutcome } from './effect-item.js';
 import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
@@ -27,12 +33,22 @@ export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
   if (typeof id !== 'string') throw badArgument('id', 'be the id of an effect or a message', id);
   return (parts) => {
     const found = parts.outbox.find(id);
+    if (found === undefined && call.name === 'drop' && dropTimer(parts.outbox, id)) return true;
     if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
     const isWaiting = found !== undefined && !found.suffix.startsWith(FAILED_PREFIX);
     // No listing shows the record of work that was retried, so nobody would drop its arguments.
     const endsRecord = !isWaiting && (call.name === 'drop' || found !== undefined);
     return (endsRecord && dropRecords(parts.outbox, id)) || found !== undefined;
   };
+}
+
+/** A timer that cannot run holds up the later ones of its instance. */
+function dropTimer(outbox: ProposedOutbox, id: string): boolean {
+  const { changes } = outbox;
+  if (changes.state.current.version === 0 || changes.timers.timerOf(id) === undefined) return false;
+  changes.dropTimer(id);
+  if (outbox.read(TRACE_CONTEXT_PREFIX + id) !== undefined) changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
+  return true;
 }
 
 /** The timer of a `done` or `failed` is also found by the id of its work. */

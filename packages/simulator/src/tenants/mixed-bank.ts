@@ -51,7 +51,12 @@ const ledger = {
     transfer(db: Database, payment: Payment, way: (typeof WAYS)[number], padding: number) {
       const { number } = payment;
       db.prepare('INSERT INTO transfers VALUES (?)').run(number);
-      db.prepare('REPLACE INTO padding VALUES (?, ?)').run(number % 2, `${number} `.repeat(padding / 4));
+      db.prepare('REPLACE INTO padding VALUES (?, ?)').run(
+        number % 2,
+        String(number % 1_000)
+          .padEnd(4)
+          .repeat(padding / 4),
+      );
       if (way === 'message') return pay(db, payment);
       db.prepare('INSERT INTO pending VALUES (?)').run(number);
       if (way === 'timer') db.schedule(db.now + (number % 500), 'release', payment);

@@ -1,6 +1,6 @@
 // No caller would send a timer or a message again. So whatever is wrong with its tenant must only make it wait: each
 // error here reaches the keeper of timers or the sender, and they try again. Only its own command can fail it.
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   type CommandOrigin,
   dueTimers,
@@ -11,6 +11,7 @@ import {
 import { isEndlessCall, isRefusal, staleRun, type Steps, throwIfRefused } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { MigrationList } from '../deploys/release.js';
+import { tenantName } from '../format/tenant-errors.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { lacksSpace } from './batches.js';
 import type { TenantAddress, WorkJob, WriteJob } from './jobs.js';
@@ -136,7 +137,7 @@ export class AcceptedWork {
         replay: (batch) =>
           replay(tenant, {
             ...batch,
-            calls: batch.calls.map((each) => ({ ...each, trouble: troubleIn(each.outcome, waiting) })),
+            calls: batch.calls.map((each) => ({ ...each, trouble: troubleIn(each.outcome, address, waiting) })),
           }),
       });
       const { work, result } = ran.replayed as Replayed<T>;
@@ -176,12 +177,15 @@ export class AcceptedWork {
 }
 
 /** The error of a command that has met a full tenant or disk, or that was ended for the sake of `copyFrom`. */
-function troubleIn(outcome: Uint8Array, waiting: Waiting): FlotillaError | undefined {
+function troubleIn(outcome: Uint8Array, { key }: TenantAddress, waiting: Waiting): FlotillaError | undefined {
   try {
     if (isRefusal(outcome)) throwIfRefused(outcome);
     return undefined;
   } catch (error) {
     const isForReplacement = isEndlessCall(error) && waiting().some(({ task }) => task.kind === 'replace');
-    return isFlotillaError(error, 'QuotaExceeded') || isForReplacement ? (error as FlotillaError) : undefined;
+    if (!isFlotillaError(error, 'QuotaExceeded')) return isForReplacement ? (error as FlotillaError) : undefined;
+    // The status shows it to an operator, who does not know the key.
+    const message = `for ${tenantName(key)}, ${error.message.replace(/^QuotaExceeded: /, '')}`;
+    return new FlotillaError('QuotaExceeded', { message, details: error.details });
   }
 }

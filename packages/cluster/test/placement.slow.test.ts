@@ -98,7 +98,7 @@ describe('a server with little memory', () => {
       await cluster.world.until(() => cluster.votesOf(small) === 2);
       expect(await cluster.rest()).toMatchObject({
         placement: 'blocked',
-        remark: expect.stringMatching(/a replica is missing in groups \d, \d, since node 3 has no room/),
+        remark: expect.stringMatching(/a replica is missing in groups \d, \d, since node 3 has no space/),
       });
       expect(cluster.opened('c')).toBe(2);
     },

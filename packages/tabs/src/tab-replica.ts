@@ -133,5 +133,5 @@ function groupStopped(group: number, reason: string): FlotillaError {
 }
 
 function noRoom(path: string): FlotillaError {
-  return new FlotillaError('StorageFull', { message: `the browser has no room left for ${path}`, details: { path } });
+  return new FlotillaError('StorageFull', { message: `the browser has no space left for ${path}`, details: { path } });
 }

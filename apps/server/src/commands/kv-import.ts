@@ -16,7 +16,7 @@ import { withWriter } from './kv-lock.js';
 const STDIN_PATH = /^(-|\/dev\/stdin)$/;
 
 const WHY_WITHOUT_HOLDS: Readonly<Record<NonNullable<ImportCounts['withoutHolds']>, string>> = {
-  quota: 'the quota had no room for that',
+  quota: 'the quota had no space for that',
   token: 'the token does not allow that',
   release: 'the cluster is below level 8',
 };

@@ -132,7 +132,7 @@ export interface TenantsReport {
   readonly setsTimers?: true;
   /** From release 0.9: why the cluster cannot have its first tenant yet. */
   readonly waitsFor?: string;
-  /** Whether its disk has no room for tenants to grow. */
+  /** Whether its disk has no space for tenants to grow. */
   readonly isDiskLow: boolean;
   /** The tenants whose SQL has been running for more than ten seconds. */
   readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];

@@ -74,15 +74,15 @@ export class Attempts {
   }
 
   /** If this process has an attempt of the turn's effect: a promise for its record. */
-  recordOf({ address, lane }: Turn): Promise<void> | undefined {
-    return this.#open.get(keyWithSuffix(address.stored, lane.prefix))?.recorded;
+  recordOf({ address, queue }: Turn): Promise<void> | undefined {
+    return this.#open.get(keyWithSuffix(address.stored, queue.prefix))?.recorded;
   }
 
   /** Makes an attempt. Resolves when its end is recorded, or need not be. */
   async make(turn: Turn, item: StoredOutboxItem, run: (signal: AbortSignal) => Promise<AttemptEnd>): Promise<void> {
-    const { address, store, lane } = turn;
+    const { address, store, queue } = turn;
     const { runner } = this;
-    const key = keyWithSuffix(address.stored, lane.prefix);
+    const key = keyWithSuffix(address.stored, queue.prefix);
     invariant(!this.#open.has(key), () => `the effect ${item.id} would run twice at a time in one process`);
     invariant(item.runner === runner, () => `process ${runner} would run the effect ${item.id} of ${item.runner}`);
     const { promise: recorded, resolve } = Promise.withResolvers<void>();
@@ -93,7 +93,7 @@ export class Attempts {
       const end = await run(attempt.running.signal);
       await this.#record(turn, attempt, {
         to: address.key,
-        suffix: lane.prefix,
+        suffix: queue.prefix,
         runner,
         attempt: attemptOf(item),
         end,

@@ -65,7 +65,7 @@ export class Courier {
     this.#fetch = parts.router.connect(FETCH_MESSAGES, (fetch) => this.#read(fetch));
   }
 
-  /** Offers the first messages of a lane, and records those that have run. */
+  /** Offers the first messages of a queue, and records those that have run. */
   async send(turn: Turn): Promise<Pause | undefined> {
     const { to, items } = firstMessages(turn);
     const messages = items.map(({ suffix, item }) => ({ id: item.id, suffix }));
@@ -170,9 +170,9 @@ export class Courier {
 
   /** Drops the receipts of an instance whose messages have left their outboxes. */
   async dropReceipts(turn: Turn): Promise<undefined> {
-    const { group, store, address, lane, signal } = turn;
+    const { group, store, address, queue, signal } = turn;
     const prefix = keyWithSuffix(address.stored, RECEIPT_PREFIX);
-    const keys = [...lane.keys];
+    const keys = [...queue.keys];
     for (let at = 0; at < keys.length && !signal.aborted; at += RECEIPTS_MAX) {
       const receipts = keys.slice(at, at + RECEIPTS_MAX).flatMap((key) => {
         // A client may have deleted it during the last round.
@@ -206,9 +206,12 @@ function wantedAmong(messages: readonly Message[]): readonly Message[] {
   return leading(messages, ({ item }) => item.dropped !== true);
 }
 
-/** The first messages of a lane that have the same receiver, with the key of its head. */
-function firstMessages({ store, address, lane }: Turn): { readonly to: string; readonly items: readonly StoredItem[] } {
-  const prefix = keyWithSuffix(address.stored, lane.prefix);
+/** The first messages of a queue that have the same receiver, with the key of its head. */
+function firstMessages({ store, address, queue }: Turn): {
+  readonly to: string;
+  readonly items: readonly StoredItem[];
+} {
+  const prefix = keyWithSuffix(address.stored, queue.prefix);
   const items: StoredItem[] = [];
   let [to, bytes] = ['', 0];
   for (const [key] of store.ascending(prefix, 'live')) {
@@ -218,7 +221,7 @@ function firstMessages({ store, address, lane }: Turn): { readonly to: string; r
     const item = decodeOutboxItem(value);
     const receiver = headKeyOf(item.to?.key, item.to?.machine);
     if (receiver !== (to ||= receiver)) break;
-    items.push({ suffix: lane.prefix + key.slice(prefix.length), item });
+    items.push({ suffix: queue.prefix + key.slice(prefix.length), item });
     bytes += value.length;
   }
   return { to, items };

@@ -15,7 +15,7 @@ import { type Effect, type EffectCode, eventFieldsOf } from './effect-code.js';
 import { interrupted, NO_RUNNER } from './effect-item.js';
 import type { RunnerStatus } from './effect-requests.js';
 import { EffectSlots } from './effect-slots.js';
-import type { Lane } from './outbox-index.js';
+import type { WorkQueue } from './outbox-index.js';
 import { type Pause, type Turn, valueAt } from './outbox-keeper.js';
 import type { Recorder } from './recorder.js';
 import { StartGate } from './start-gate.js';
@@ -48,7 +48,7 @@ export class EffectRunner {
   readonly #guard: CrashGuard;
   readonly #slots: EffectSlots;
   /** When the pause with this `retryAtMs` ends, by the monotonic clock. */
-  readonly #pauses = new WeakMap<Lane, { readonly retryAtMs: number; readonly until: number }>();
+  readonly #pauses = new WeakMap<WorkQueue, { readonly retryAtMs: number; readonly until: number }>();
 
   constructor(parts: RunnerParts) {
     this.#parts = parts;
@@ -60,7 +60,7 @@ export class EffectRunner {
   async run(turn: Turn): Promise<Pause | undefined> {
     const begunEarlier = this.#parts.attempts.recordOf(turn);
     if (begunEarlier !== undefined) return this.#waitFor(turn, begunEarlier);
-    const stored = valueAt(turn, turn.lane.prefix);
+    const stored = valueAt(turn, turn.queue.prefix);
     const item = stored && decodeOutboxItem(stored);
     // After a split, the old index lags until the keeper's next check.
     if (stored === undefined || item === undefined || item.parked === true) return { reason: 'the effect has moved' };
@@ -97,14 +97,14 @@ export class EffectRunner {
     );
   }
 
-  async #statusOfRunner({ address, lane }: Turn, { runner }: StoredOutboxItem): Promise<RunnerStatus> {
+  async #statusOfRunner({ address, queue }: Turn, { runner }: StoredOutboxItem): Promise<RunnerStatus> {
     const { peers, attempts } = this.#parts;
     if (runner === NO_RUNNER || runner === attempts.runner) return 'idle';
     // Release 0.5 names no runner, and aborts its attempts when it stops leading.
     if (runner === undefined) return 'gone';
     // Each effect of a backlog would otherwise wait for a timeout of its own.
     if (this.#guard.isGone(runner) && !peers.isAlive(memberOfRunner(runner))) return 'gone';
-    const status = await attempts.statusAt({ to: address.key, suffix: lane.prefix, runner });
+    const status = await attempts.statusAt({ to: address.key, suffix: queue.prefix, runner });
     if (status !== 'gone') this.#guard.answered(runner);
     return status;
   }
@@ -124,7 +124,7 @@ export class EffectRunner {
 
   async #attempt(turn: Turn, stored: Uint8Array, item: StoredOutboxItem, effect: Effect): Promise<void> {
     const { attempts, recorder, code } = this.#parts;
-    const { address, lane } = turn;
+    const { address, queue } = turn;
     const { runner } = attempts;
     const freeSlot = await this.#takeSlot(turn, item);
     try {
@@ -132,10 +132,10 @@ export class EffectRunner {
         await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
       await this.#gate.pass();
       // Meanwhile a command may have cancelled the effect, or another member may have led the group.
-      const own = intactOutboxItem(valueAt(turn, lane.prefix));
+      const own = intactOutboxItem(valueAt(turn, queue.prefix));
       if (own?.runner !== runner || !this.#mayStart(turn)) return;
       await attempts.make(turn, own, (cutOff) =>
-        code.attempt(effect, address, { suffix: lane.prefix, item: own }, cutOff),
+        code.attempt(effect, address, { suffix: queue.prefix, item: own }, cutOff),
       );
     } finally {
       freeSlot?.();
@@ -145,11 +145,11 @@ export class EffectRunner {
   /** Waits until the effect's `concurrency` lets it start. Resolves to the function that frees its slot. */
   async #takeSlot(turn: Turn, { name, concurrency }: StoredOutboxItem): Promise<(() => void) | undefined> {
     if (concurrency === undefined) return undefined;
-    turn.lane.pool.awaitingSlot.add(turn.lane);
+    turn.queue.pool.awaitingSlot.add(turn.queue);
     try {
       return await this.#slots.take(`${turn.address.machine} ${name}`, concurrency, turn.signal);
     } finally {
-      turn.lane.pool.awaitingSlot.delete(turn.lane);
+      turn.queue.pool.awaitingSlot.delete(turn.queue);
     }
   }
 
@@ -163,18 +163,18 @@ export class EffectRunner {
   /** The turn ends with the leadership, but its attempt goes on. */
   async #waitFor(turn: Turn, attempt: Promise<void>): Promise<Pause | undefined> {
     await doneOrAborted(attempt, turn.signal);
-    const stored = valueAt(turn, turn.lane.prefix);
+    const stored = valueAt(turn, turn.queue.prefix);
     return stored && this.#pauseAfterFailure(turn, decodeOutboxItem(stored));
   }
 
   /** The pause is stored, so that it also holds under the next leader. */
-  #pauseAfterFailure({ lane }: Turn, { name, retryAtMs, pauseMs = 0 }: StoredOutboxItem): Pause | undefined {
+  #pauseAfterFailure({ queue }: Turn, { name, retryAtMs, pauseMs = 0 }: StoredOutboxItem): Pause | undefined {
     if (retryAtMs === undefined) return undefined;
     const { runtime, clock } = this.#parts;
-    const known = this.#pauses.get(lane);
+    const known = this.#pauses.get(queue);
     const until =
       known?.retryAtMs === retryAtMs ? known.until : runtime.now() + Math.min(pauseMs, retryAtMs - clock.nowMs());
-    this.#pauses.set(lane, { retryAtMs, until });
+    this.#pauses.set(queue, { retryAtMs, until });
     const ms = until - runtime.now();
     return ms > 0 ? { reason: `the effect ${shown(name)} fails`, ms } : undefined;
   }

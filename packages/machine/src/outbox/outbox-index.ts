@@ -16,11 +16,11 @@ import { FairQueue } from './fair-queue.js';
 import { ownerOfItem } from './mailbox-keys.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 
-/** The lanes of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
+/** The queues of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
 const RUNNING_MAX = 64;
 
 /** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, or all receipts. */
-export interface Lane {
+export interface WorkQueue {
   readonly kind: 'effect' | 'message' | 'receipt';
   readonly machine: string;
   /** The key of the instance's head in the store. */
@@ -31,23 +31,23 @@ export interface Lane {
   readonly keys: Set<string>;
   readonly pool: Pool;
   isParked: boolean;
-  /** When it last joined the queue of its pool, by the monotonic clock. */
+  /** When it last joined the waiting line of its pool, by the monotonic clock. */
   readyAt: number;
 }
 
-type LaneName = Pick<Lane, 'kind' | 'machine' | 'owner' | 'prefix'>;
+type QueueName = Pick<WorkQueue, 'kind' | 'machine' | 'owner' | 'prefix'>;
 
 /**
- * The lanes of one kind and one machine. They share a limit, so a slow service holds up no other machine. The effects
+ * The queues of one kind and one machine. They share a limit, so a slow service holds up no other machine. The effects
  * of a name with a `concurrency` have a pool of their own.
  */
-export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
-  /** Each lane is ready, parked, or has been taken by the keeper. */
-  readonly ready: FairQueue<Lane>;
-  readonly parked: Set<Lane>;
-  /** The taken lanes that still queue, because other effects use up their `concurrency`. */
-  readonly awaitingSlot: Set<Lane>;
-  /** The keys of all its lanes. */
+export interface Pool extends Pick<WorkQueue, 'kind' | 'machine'> {
+  /** Each queue is ready, parked, or has been taken by the keeper. */
+  readonly ready: FairQueue<WorkQueue>;
+  readonly parked: Set<WorkQueue>;
+  /** The taken queues that still wait, because other effects use up their `concurrency`. */
+  readonly awaitingSlot: Set<WorkQueue>;
+  /** The keys of all its queues. */
   size: number;
 }
 
@@ -55,18 +55,18 @@ export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
 export class OutboxIndex implements StoreIndex {
   readonly store: KvStore;
   readonly group: number;
-  /** The taken lanes in which an item was rewritten, or whose effect has ended. The keeper empties the set. */
-  readonly changed: Set<Lane> = new Set();
+  /** The taken queues in which an item was rewritten, or whose effect has ended. The keeper empties the set. */
+  readonly changed: Set<WorkQueue> = new Set();
   /** By machine, the keys of the work that has failed for good, and waits for an operator. */
   readonly failed: Map<string, Set<string>> = new Map();
   readonly #runtime: Runtime;
   readonly #onHold: (owner: string) => void;
   readonly #pools = new Map<string, Pool>();
-  readonly #lanes = new Map<string, Lane>();
+  readonly #queues = new Map<string, WorkQueue>();
   /** The effects and messages of each instance that has any. */
   readonly #counts = new Map<string, number>();
-  /** The lanes that wait for the end of an import, by their owner. */
-  readonly #held = new Map<string, Set<Lane>>();
+  /** The queues that wait for the end of an import, by their owner. */
+  readonly #held = new Map<string, Set<WorkQueue>>();
   /** Up to where the store's history has been read. */
   #position: number;
 
@@ -84,7 +84,7 @@ export class OutboxIndex implements StoreIndex {
   }
 
   get isEmpty(): boolean {
-    return this.#lanes.size === 0;
+    return this.#queues.size === 0;
   }
 
   /** Whether all that it has waits for an operator. */
@@ -112,42 +112,42 @@ export class OutboxIndex implements StoreIndex {
     }
   }
 
-  /** A taken lane counts as changed once an import lets go of its instance. */
-  awaitImport(lane: Lane): void {
-    this.#held.set(lane.owner, (this.#held.get(lane.owner) ?? new Set<Lane>()).add(lane));
+  /** A taken queue counts as changed once an import lets go of its instance. */
+  awaitImport(queue: WorkQueue): void {
+    this.#held.set(queue.owner, (this.#held.get(queue.owner) ?? new Set<WorkQueue>()).add(queue));
   }
 
   #endHold(owner: string): void {
-    for (const lane of this.#held.get(owner) ?? []) this.changed.add(lane);
+    for (const queue of this.#held.get(owner) ?? []) this.changed.add(queue);
     this.#held.delete(owner);
   }
 
-  /** Ends the work on a lane that was taken out of `ready`. */
-  putBack(lane: Lane): void {
-    const name = lane.owner + lane.prefix;
-    invariant(this.#lanes.get(name) === lane, () => `the lane ${name} was put back after its end`);
-    this.changed.delete(lane);
-    lane.readyAt = this.#runtime.now();
-    if (lane.keys.size === 0) this.#lanes.delete(name);
-    else lane.pool[lane.isParked ? 'parked' : 'ready'].add(lane);
+  /** Ends the work on a queue that was taken out of `ready`. */
+  putBack(queue: WorkQueue): void {
+    const name = queue.owner + queue.prefix;
+    invariant(this.#queues.get(name) === queue, () => `the queue ${name} was put back after its end`);
+    this.changed.delete(queue);
+    queue.readyAt = this.#runtime.now();
+    if (queue.keys.size === 0) this.#queues.delete(name);
+    else queue.pool[queue.isParked ? 'parked' : 'ready'].add(queue);
   }
 
   #note(key: string, exists: boolean): void {
-    const found = laneOf(key);
+    const found = queueNameOf(key);
     if (found === undefined) return;
     if (found.kind === 'failed') return this.#noteFailed(found.machine, key, exists);
-    const known = this.#lanes.get(found.owner + found.prefix);
+    const known = this.#queues.get(found.owner + found.prefix);
     const existed = known?.keys.has(key) ?? false;
     if (!existed && !exists) return;
     const effect = exists && found.kind === 'effect' ? intactOutboxItem(this.store.latest(key)?.value) : undefined;
-    const lane = known ?? this.#newLane(found, effect);
-    lane.isParked = effect?.parked === true;
-    if (existed !== exists) this.#count(lane, key, exists);
-    if (known === undefined) return this.putBack(lane);
-    if (existed !== exists && lane.keys.size > 0) return;
-    // A lane that is being worked on stays until `putBack`, so that it never runs twice at a time.
-    if (lane.pool.ready.delete(lane) || lane.pool.parked.delete(lane)) this.putBack(lane);
-    else if (exists || lane.kind === 'effect') this.changed.add(lane);
+    const queue = known ?? this.#newQueue(found, effect);
+    queue.isParked = effect?.parked === true;
+    if (existed !== exists) this.#count(queue, key, exists);
+    if (known === undefined) return this.putBack(queue);
+    if (existed !== exists && queue.keys.size > 0) return;
+    // A queue that is being worked on stays until `putBack`, so that it never runs twice at a time.
+    if (queue.pool.ready.delete(queue) || queue.pool.parked.delete(queue)) this.putBack(queue);
+    else if (exists || queue.kind === 'effect') this.changed.add(queue);
   }
 
   #noteFailed(machine: string, key: string, exists: boolean): void {
@@ -156,37 +156,37 @@ export class OutboxIndex implements StoreIndex {
     else if (keys.delete(key) && keys.size === 0) this.failed.delete(machine);
   }
 
-  #count({ kind, owner, keys, pool }: Lane, key: string, exists: boolean): void {
+  #count({ kind, owner, keys, pool }: WorkQueue, key: string, exists: boolean): void {
     if (exists) keys.add(key);
     else keys.delete(key);
     pool.size += exists ? 1 : -1;
-    invariant(pool.size >= keys.size, () => `a pool of ${pool.size} keys has a lane of ${keys.size}`);
+    invariant(pool.size >= keys.size, () => `a pool of ${pool.size} keys has a queue of ${keys.size}`);
     if (kind !== 'effect' && kind !== 'message') return;
     const count = this.countOf(owner) + (exists ? 1 : -1);
-    invariant(count >= keys.size, () => `the instance ${owner} has ${count} items, and a lane of ${keys.size}`);
+    invariant(count >= keys.size, () => `the instance ${owner} has ${count} items, and a queue of ${keys.size}`);
     if (count > 0) this.#counts.set(owner, count);
     else this.#counts.delete(owner);
   }
 
-  #newLane(found: LaneName, effect: OutboxItem | undefined): Lane {
-    const lane = { ...found, keys: new Set<string>(), pool: this.#poolOf(found, effect), isParked: false, readyAt: 0 };
-    this.#lanes.set(found.owner + found.prefix, lane);
-    return lane;
+  #newQueue(found: QueueName, effect: OutboxItem | undefined): WorkQueue {
+    const queue = { ...found, keys: new Set<string>(), pool: this.#poolOf(found, effect), isParked: false, readyAt: 0 };
+    this.#queues.set(found.owner + found.prefix, queue);
+    return queue;
   }
 
-  #poolOf({ kind, machine }: LaneName, effect: OutboxItem | undefined): Pool {
+  #poolOf({ kind, machine }: QueueName, effect: OutboxItem | undefined): Pool {
     const limit = typeof effect?.concurrency === 'number' ? effect.concurrency : undefined;
     const name = limit === undefined ? `${kind} ${machine}` : `${kind} ${machine} ${limit} ${effect?.name}`;
     let pool = this.#pools.get(name);
     if (pool === undefined) {
-      const ready = new FairQueue<Lane>(limit ?? RUNNING_MAX, ({ owner }) => owner);
+      const ready = new FairQueue<WorkQueue>(limit ?? RUNNING_MAX, ({ owner }) => owner);
       this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), awaitingSlot: new Set(), size: 0 }));
     }
     return pool;
   }
 }
 
-function laneOf(key: string): LaneName | { readonly kind: 'failed'; readonly machine: string } | undefined {
+function queueNameOf(key: string): QueueName | { readonly kind: 'failed'; readonly machine: string } | undefined {
   const mark = key.startsWith(STORED_PREFIX) ? key.indexOf('{') - 1 : -1;
   if (key[mark] !== MAILBOX) return undefined;
   const { head: owner, suffix } = ownerOfItem(key);

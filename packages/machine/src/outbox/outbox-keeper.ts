@@ -12,9 +12,9 @@ import type { Leadership } from '../leader/leadership.js';
 import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
 import { waitAfter } from '../timers/timer-waits.js';
-import { type Lane, OutboxIndex, type Pool } from './outbox-index.js';
+import { type WorkQueue, OutboxIndex, type Pool } from './outbox-index.js';
 
-/** The pauses of a lane that cannot go on. */
+/** The pauses of a queue that cannot go on. */
 const BLOCKED: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Receipts are collected for this long, and then dropped together (ms). */
 const RECEIPTS_MS = 2_000;
@@ -33,30 +33,30 @@ export function valueAt({ store, address }: StoredInstance, suffix: string): Uin
   return store.latest(keyWithSuffix(address.stored, suffix))?.value;
 }
 
-/** The work on a lane. */
+/** The work on a queue. */
 export interface Turn extends StoredInstance {
-  readonly lane: Lane;
-  /** Aborts when this member stops leading the instance, or the lane has no keys left. */
+  readonly queue: WorkQueue;
+  /** Aborts when this member stops leading the instance, or the queue has no keys left. */
   readonly signal: AbortSignal;
   /** Tells operators why the turn takes long. */
   readonly troubled: (reason: string) => void;
 }
 
-/** Why a lane cannot go on now. As in a `Wait`, the reason has nothing of a state. */
+/** Why a queue cannot go on now. As in a `Wait`, the reason has nothing of a state. */
 export interface Pause {
   readonly reason: string;
   /** Default: it grows with each pause in a row. */
   readonly ms?: number;
 }
 
-/** A lane that has been taken out of its pool: it runs, or pauses. */
+/** A queue that has been taken out of its pool: it runs, or pauses. */
 interface Taken {
   readonly index: OutboxIndex;
   readonly end: AbortController;
   alarm?: Timer;
 }
 
-/** Since when a lane has not got on, by the monotonic clock. */
+/** Since when a queue has not got on, by the monotonic clock. */
 export interface Trouble {
   readonly since: number;
   readonly reason: string;
@@ -74,7 +74,7 @@ interface KeeperParts {
   readonly mayStartEffects: () => boolean;
   /** See `OutboxIndex`. */
   readonly onHold: (owner: string) => void;
-  readonly work: Readonly<Record<Lane['kind'], (turn: Turn) => Promise<Pause | undefined>>>;
+  readonly work: Readonly<Record<WorkQueue['kind'], (turn: Turn) => Promise<Pause | undefined>>>;
 }
 
 /**
@@ -84,8 +84,8 @@ interface KeeperParts {
 export class OutboxKeeper {
   readonly #parts: KeeperParts;
   readonly #indexes: StoreIndexes<OutboxIndex>;
-  readonly #taken = new Map<Lane, Taken>();
-  readonly #troubles = new Map<Lane, Trouble>();
+  readonly #taken = new Map<WorkQueue, Taken>();
+  readonly #troubles = new Map<WorkQueue, Trouble>();
   /** The term for which a store is known to have all earlier entries, or is being asked. */
   readonly #current = new WeakMap<OutboxIndex, { readonly term: number; isKnown: boolean }>();
   readonly #due = new Set<OutboxIndex>();
@@ -105,7 +105,7 @@ export class OutboxKeeper {
     return [...this.#indexes].every(([, index]) => index.isIdle);
   }
 
-  get troubles(): ReadonlyMap<Lane, Trouble> {
+  get troubles(): ReadonlyMap<WorkQueue, Trouble> {
     return this.#troubles;
   }
 
@@ -132,17 +132,18 @@ export class OutboxKeeper {
     this.#open = new Map(this.#indexes);
     const busy = [...this.#open.values()].filter(({ isEmpty }) => !isEmpty);
     const led = new Set(busy.filter(({ group }) => this.#parts.leadership.leads(group)));
-    for (const [lane, taken] of this.#taken) if (!led.has(taken.index) || lane.keys.size === 0) this.#end(lane, taken);
+    for (const [queue, taken] of this.#taken)
+      if (!led.has(taken.index) || queue.keys.size === 0) this.#end(queue, taken);
     const pools = new Set([...led].flatMap((index) => [...index.pools]));
-    for (const lane of this.#troubles.keys())
-      if (lane.keys.size === 0 || !pools.has(lane.pool)) this.#troubles.delete(lane);
+    for (const queue of this.#troubles.keys())
+      if (queue.keys.size === 0 || !pools.has(queue.pool)) this.#troubles.delete(queue);
     for (const index of led) this.#startAll(index);
   }
 
   stop(): void {
     this.#indexes.stop();
     this.#open = new Map();
-    for (const [lane, taken] of this.#taken) this.#end(lane, taken);
+    for (const [queue, taken] of this.#taken) this.#end(queue, taken);
   }
 
   /** User code must not run while entries are applied. */
@@ -156,19 +157,19 @@ export class OutboxKeeper {
   }
 
   #startAll(index: OutboxIndex): void {
-    for (const lane of index.changed) {
-      const taken = this.#taken.get(lane);
-      if (taken !== undefined && lane.keys.size === 0) this.#end(lane, taken);
+    for (const queue of index.changed) {
+      const taken = this.#taken.get(queue);
+      if (taken !== undefined && queue.keys.size === 0) this.#end(queue, taken);
       // An operator may have retried or dropped the item, so its pause ends. The next turn finds out.
-      else if (taken?.alarm !== undefined) this.#release(lane, taken);
+      else if (taken?.alarm !== undefined) this.#release(queue, taken);
     }
     index.changed.clear();
     if (!this.#parts.mayRun() || !this.#isCurrent(index)) return;
     for (const pool of index.pools) {
       while (pool.kind !== 'effect' || this.#parts.mayStartEffects()) {
-        const lane = pool.ready.take();
-        if (lane === undefined) break;
-        void this.#run(index, lane);
+        const queue = pool.ready.take();
+        if (queue === undefined) break;
+        void this.#run(index, queue);
       }
     }
   }
@@ -188,51 +189,51 @@ export class OutboxKeeper {
     return false;
   }
 
-  async #run(index: OutboxIndex, lane: Lane): Promise<void> {
+  async #run(index: OutboxIndex, queue: WorkQueue): Promise<void> {
     const { node, runtime, work } = this.#parts;
     const taken: Taken = { index, end: new AbortController() };
     const { signal } = taken.end;
     const troubled = (reason: string): void => {
-      const { since = runtime.now(), pauses = 0 } = this.#troubles.get(lane) ?? {};
-      if (!signal.aborted) this.#troubles.set(lane, { since, reason, pauses: pauses + 1 });
+      const { since = runtime.now(), pauses = 0 } = this.#troubles.get(queue) ?? {};
+      if (!signal.aborted) this.#troubles.set(queue, { since, reason, pauses: pauses + 1 });
     };
     let pause: Pause | undefined;
     try {
-      invariant(!this.#taken.has(lane), () => `the lane ${lane.owner}${lane.prefix} runs twice at a time`);
-      this.#taken.set(lane, taken);
+      invariant(!this.#taken.has(queue), () => `the queue ${queue.owner}${queue.prefix} runs twice at a time`);
+      this.#taken.set(queue, taken);
       const { group, store } = index;
-      const turn = { group, store, address: addressOfStored(lane.owner), lane, signal, troubled };
-      pause = isHeld(store, lane.owner) ? HELD : await work[lane.kind](turn);
-      if (pause === HELD) index.awaitImport(lane);
-      // A split takes keys without telling the index, and until the next check their lanes would spin.
-      const [first] = lane.keys;
+      const turn = { group, store, address: addressOfStored(queue.owner), queue, signal, troubled };
+      pause = isHeld(store, queue.owner) ? HELD : await work[queue.kind](turn);
+      if (pause === HELD) index.awaitImport(queue);
+      // A split takes keys without telling the index, and until the next check their queues would spin.
+      const [first] = queue.keys;
       if (first !== undefined && store.latest(first) === undefined) pause ??= { reason: 'the group was split' };
     } catch (error) {
       if (error instanceof InvariantViolation) stopReplica(node, index.group, error);
       pause = waitAfter(error);
     }
-    lane.pool.ready.finish(lane);
+    queue.pool.ready.finish(queue);
     this.#wake(index);
     if (signal.aborted) return;
-    if (pause === undefined) this.#troubles.delete(lane);
+    if (pause === undefined) this.#troubles.delete(queue);
     else troubled(pause.reason);
-    const usualMs = pause && backoffMs(BLOCKED, this.#troubles.get(lane)?.pauses ?? 1);
-    const pauseMs = pause?.ms ?? (lane.kind === 'receipt' ? Math.max(RECEIPTS_MS, usualMs ?? 0) : usualMs);
-    if (pauseMs === undefined) this.#release(lane, taken);
-    else taken.alarm = runtime.setTimer(Math.ceil(pauseMs), () => this.#release(lane, taken));
+    const usualMs = pause && backoffMs(BLOCKED, this.#troubles.get(queue)?.pauses ?? 1);
+    const pauseMs = pause?.ms ?? (queue.kind === 'receipt' ? Math.max(RECEIPTS_MS, usualMs ?? 0) : usualMs);
+    if (pauseMs === undefined) this.#release(queue, taken);
+    else taken.alarm = runtime.setTimer(Math.ceil(pauseMs), () => this.#release(queue, taken));
   }
 
-  #release(lane: Lane, { index, alarm }: Taken): void {
+  #release(queue: WorkQueue, { index, alarm }: Taken): void {
     alarm?.cancel();
-    this.#taken.delete(lane);
-    if (lane.keys.size === 0) this.#troubles.delete(lane);
-    index.putBack(lane);
+    this.#taken.delete(queue);
+    if (queue.keys.size === 0) this.#troubles.delete(queue);
+    index.putBack(queue);
     this.#wake(index);
   }
 
-  #end(lane: Lane, taken: Taken): void {
-    this.#troubles.delete(lane);
-    this.#release(lane, taken);
+  #end(queue: WorkQueue, taken: Taken): void {
+    this.#troubles.delete(queue);
+    this.#release(queue, taken);
     taken.end.abort(notReady('this member no longer runs the effects and messages of the instance'));
   }
 }

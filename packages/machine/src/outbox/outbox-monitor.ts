@@ -4,7 +4,7 @@ import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { intactOutboxItem, type OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import type { Lane } from './outbox-index.js';
+import type { WorkQueue } from './outbox-index.js';
 import type { OutboxKeeper } from './outbox-keeper.js';
 import type { FailedItem } from './proposed-outbox.js';
 
@@ -58,13 +58,15 @@ export class OutboxMonitor {
 
   report(): Report {
     const waiting = Array.from(
-      Map.groupBy(this.#stuckLanes(), ([{ machine }]) => machine),
-      ([machine, lanes]): Report[number] => ({
+      Map.groupBy(this.#stuckQueues(), ([{ machine }]) => machine),
+      ([machine, queues]): Report[number] => ({
         machine,
         state: 'stuck',
-        items: lanes.reduce((sum, [{ keys }]) => sum + keys.size, 0),
-        reason: lanes[0]?.[1] ?? '',
-        ...(lanes.some(([{ isParked }]) => isParked) && { parked: lanes.filter(([{ isParked }]) => isParked).length }),
+        items: queues.reduce((sum, [{ keys }]) => sum + keys.size, 0),
+        reason: queues[0]?.[1] ?? '',
+        ...(queues.some(([{ isParked }]) => isParked) && {
+          parked: queues.filter(([{ isParked }]) => isParked).length,
+        }),
       }),
     );
     return [...waiting, ...this.#failedWork()];
@@ -88,20 +90,21 @@ export class OutboxMonitor {
   }
 
   /** Each with its reason. The parked ones come last. */
-  #stuckLanes(): ReadonlyMap<Lane, string> {
+  #stuckQueues(): ReadonlyMap<WorkQueue, string> {
     const now = this.#runtime.now();
-    const isWork = ({ kind }: Pick<Lane, 'kind'>): boolean => kind === 'effect' || kind === 'message';
+    const isWork = ({ kind }: Pick<WorkQueue, 'kind'>): boolean => kind === 'effect' || kind === 'message';
     const pools = this.#keeper.ledPools().filter(isWork);
-    const stuck = new Map<Lane, string>();
-    for (const [lane, { since, reason }] of this.#keeper.troubles) {
-      if (isWork(lane) && since <= now - STUCK_MS) stuck.set(lane, reason);
+    const stuck = new Map<WorkQueue, string>();
+    for (const [queue, { since, reason }] of this.#keeper.troubles) {
+      if (isWork(queue) && since <= now - STUCK_MS) stuck.set(queue, reason);
     }
     for (const { ready, awaitingSlot } of pools) {
-      for (const lane of [...awaitingSlot, ...ready]) {
-        if (lane.readyAt <= now - QUEUED_MS && !stuck.has(lane)) stuck.set(lane, 'work has queued for over a minute');
+      for (const queue of [...awaitingSlot, ...ready]) {
+        if (queue.readyAt <= now - QUEUED_MS && !stuck.has(queue))
+          stuck.set(queue, 'work has queued for over a minute');
       }
     }
-    for (const { parked } of pools) for (const lane of parked) stuck.set(lane, 'an effect is parked');
+    for (const { parked } of pools) for (const queue of parked) stuck.set(queue, 'an effect is parked');
     return stuck;
   }
 }

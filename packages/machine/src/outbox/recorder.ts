@@ -33,7 +33,7 @@ export class Recorder {
 
   /** Replaces the item of an effect. @throws {FlotillaError} NotReady unless it still has the value `before` */
   async replace(turn: Turn, before: Uint8Array, item: StoredOutboxItem): Promise<void> {
-    const suffix = turn.lane.prefix;
+    const suffix = turn.queue.prefix;
     const isReplaced = await this.#edit(turn, (outbox) => {
       const present = outbox.read(suffix);
       if (present === undefined || !equals(present, before)) return false;

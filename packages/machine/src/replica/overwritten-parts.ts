@@ -69,7 +69,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   };
   for (const { keys, bytes } of stepsOf(patched, budget.stepBytes)) {
     const hadRoom = await budget.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
-    if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
+    if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no space to store it anew');
   }
   for (const key of withLeftovers) if (missed.get(key) !== UNFINISHED_IMPORT) await attempt('dropLeftovers', key);
   const exists = (key: string): boolean => store.latest(key) !== undefined;

@@ -150,14 +150,14 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
 /** Undefined if the disk has room, or if the server does not measure it. */
 function lowDiskText({ diskBytes = 0, disk, machines }: NodeReport): string | undefined {
   if ((machines as MachinesReport | undefined)?.tenants?.isDiskLow === true)
-    return 'its disk has no room for tenants to grow';
+    return 'its disk has no space for tenants to grow';
   const { freeBytes, sizeBytes } = (disk ?? {}) as Partial<DiskStatus>;
   if (freeBytes === undefined || sizeBytes === undefined) return undefined;
   const takesNoReplicas = diskBytes > FILL.required * (diskBytes + freeBytes);
   if (!takesNoReplicas && freeBytes >= DISK_FREE_SHARE_MIN * sizeBytes) return undefined;
   const percent = Math.floor((100 * freeBytes) / sizeBytes);
   const left = `${Math.floor(freeBytes / 2 ** 20)} MiB (${percent} %) of its disk are left`;
-  return takesNoReplicas ? `${left}, so it has no room for repairs` : left;
+  return takesNoReplicas ? `${left}, so it has no space for repairs` : left;
 }
 
 function timeLeft(seconds: number): string {

@@ -56,7 +56,7 @@ export class DiskSpace {
     if (this.#latest === undefined) return [];
     const { freeBytes, sizeBytes } = this.#latest;
     return [
-      gauge('flotilla_disk_free_bytes', 'Room that is left on the file system of the data folder.', freeBytes),
+      gauge('flotilla_disk_free_bytes', 'Space that is left on the file system of the data folder.', freeBytes),
       gauge('flotilla_disk_size_bytes', 'Size of the file system of the data folder.', sizeBytes),
     ];
   }

@@ -150,7 +150,7 @@ export function useText({ quota, used, limit }: QuotaUse): string {
 export function shortageText(shortage: Shortage): string {
   const { node, group } = shortage;
   return (
-    `node ${node} has no room for group ${group}: it would use ${useText(shortage)}, ` +
+    `node ${node} has no space for group ${group}: it would use ${useText(shortage)}, ` +
     `and moves fill a node to ${FILL.required * 100} % at most`
   );
 }

@@ -212,7 +212,7 @@ describe('failure domains', () => {
 
 describe('a small node', () => {
   const cluster: Cluster = { nodes: [{}, {}, {}, { limit: 4_000 }], groups: onFirstThree(8, 1_000) };
-  const NO_ROOM = /node 4 has no room for group 4: it would use 3.9 KiB of 3.9 KiB \(quota data\)/;
+  const NO_ROOM = /node 4 has no space for group 4: it would use 3.9 KiB of 3.9 KiB \(quota data\)/;
 
   test('a small node gets only replicas that fit with headroom, counting moves in flight', () => {
     expect(usedOn(settled(cluster), 4)).toBe(2_000);

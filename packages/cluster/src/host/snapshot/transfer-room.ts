@@ -47,7 +47,7 @@ export class TransferRoom {
     // A snapshot that leaves as much free as it takes is not what fills the disk, and a voter that stays behind is a
     // danger too.
     if (bytes + wholeBytes <= this.#freeBytes) return;
-    const message = `no room for a copy of group ${group}: ${bytes} more bytes would leave too little for the log`;
+    const message = `no space for a copy of group ${group}: ${bytes} more bytes would leave too little for the log`;
     throw new FlotillaError('StorageFull', { message, details: {} });
   }
 

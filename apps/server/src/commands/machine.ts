@@ -52,7 +52,9 @@ function printReport(report: InstanceReport<object>): void {
   line(
     `version ${version}, changed at ${new Date(changedAtMs).toJSON()}, ${timerCount} ${timerCount === 1 ? 'timer' : 'timers'}`,
   );
-  for (const text of inspect(state, WHOLE).split('\n')) line(text);
+  // That of a tenant is always empty, which would look as if its rows were gone.
+  if (inspect(state) === '{}') line('no state in memory');
+  else for (const text of inspect(state, WHOLE).split('\n')) line(text);
   for (const timer of timers)
     line(
       `${timer.atMs === 0 ? 'at once' : new Date(timer.atMs).toJSON()}  timer ${printable(timer.id)}: ${callText(timer)}`,

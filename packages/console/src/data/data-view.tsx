@@ -13,7 +13,6 @@ export type DataTab = 'keys' | 'locks' | 'machines' | 'work' | 'tenants';
 
 interface DataViewProps extends Omit<MachinesViewProps, 'api'> {
   readonly tab: DataTab;
-  readonly databases: readonly string[];
   /** Empty for none. */
   readonly token: string;
   readonly setToken: (token: string) => void;
@@ -44,7 +43,7 @@ export function DataView({ tab, token, setToken, databases, ...machines }: DataV
       <Outcome reading={reading}>
         {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
-        {tab === 'machines' ? <MachinesView api={api} {...machines} /> : null}
+        {tab === 'machines' ? <MachinesView {...{ api, databases }} {...machines} /> : null}
         {tab === 'tenants' && database !== undefined ? (
           <TenantsView
             key={database}

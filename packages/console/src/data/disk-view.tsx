@@ -20,7 +20,7 @@ export function DiskView(props: { readonly disk: NonNullable<ConsoleStatus['disk
             optimum={0}
           />
           <span class="note">
-            {sizeText(freeBytes)} of {sizeText(sizeBytes)} are free
+            {sizeText(sizeBytes - freeBytes)} of {sizeText(sizeBytes)}; {sizeText(freeBytes)} are free
           </span>
         </label>
       </div>

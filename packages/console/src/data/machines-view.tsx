@@ -20,6 +20,8 @@ interface Report extends Work {
 
 export interface MachinesViewProps {
   readonly api: ApiReader;
+  /** The machines whose instances are tenants. */
+  readonly databases: readonly string[];
   /** The machine that the search begins with. Empty for all. */
   readonly chosen: string;
   readonly choose: (machine: string) => void;
@@ -31,7 +33,7 @@ export interface MachinesViewProps {
  * The typed machines, and their instances by key or by an index. One opens beside the list, with its state and its
  * work.
  */
-export function MachinesView({ api, chosen, choose, period }: MachinesViewProps): VNode {
+export function MachinesView({ api, databases, chosen, choose, period }: MachinesViewProps): VNode {
   const totals = useMachineTotals(api, period);
   const [opened, open] = useState<InstanceName>();
   const read = async (
@@ -61,7 +63,7 @@ export function MachinesView({ api, chosen, choose, period }: MachinesViewProps)
         {shown === undefined ? (
           <p class="note empty">Choose an instance to see its state.</p>
         ) : (
-          <InstanceReport api={api} name={shown} />
+          <InstanceReport api={api} name={shown} isTenant={databases.includes(shown.machine)} />
         )}
       </div>
     );
@@ -86,7 +88,13 @@ export function MachinesView({ api, chosen, choose, period }: MachinesViewProps)
   );
 }
 
-function InstanceReport({ api, name }: { readonly api: ApiReader; readonly name: InstanceName }): VNode {
+interface ReportProps {
+  readonly api: ApiReader;
+  readonly name: InstanceName;
+  readonly isTenant: boolean;
+}
+
+function InstanceReport({ api, name, isTenant }: ReportProps): VNode {
   const reading = useReading((signal) => api.get<Report>('instance', { ...name }, signal), [name]);
   const { answer, atMs: nowMs = 0 } = reading;
   if (answer === undefined) return <Outcome reading={reading}>{null}</Outcome>;
@@ -97,7 +105,11 @@ function InstanceReport({ api, name }: { readonly api: ApiReader; readonly name:
         Version {version} · changed {new Date(changedAtMs).toLocaleString()} · {timerCountText(answer)}
       </p>
       <div class="state">
-        <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
+        {isTenant ? (
+          <a href="#tenants">Its rows are under Tenants.</a>
+        ) : (
+          <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
+        )}
       </div>
       <WorkTables work={answer} nowMs={nowMs} />
     </div>

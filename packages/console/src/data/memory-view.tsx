@@ -10,7 +10,7 @@ const QUOTAS: Readonly<Record<string, string>> = {
 };
 
 const STATES = {
-  room: 'There is room. Quotas count stored data, not all the memory that the process uses.',
+  room: 'There is free space. Quotas count stored data, not all the memory that the process uses.',
   low: 'Memory runs low. Delete keys, or give the server more.',
   exceeded: 'The quota is used up: writes that add data are refused.',
 } as const;

@@ -78,6 +78,7 @@ export function TenantView({ api, tenant, title, close }: TenantViewProps): VNod
       <Outcome reading={work}>
         {work.answer === undefined ? null : (
           <div class="report">
+            <h2>Timers and work</h2>
             <p class="note">{timerCountText(work.answer)}</p>
             <WorkTables work={work.answer} nowMs={work.atMs ?? 0} />
           </div>

@@ -68,7 +68,11 @@ const team = defineDatabase({
       return `sent ${text}`;
     },
     async call(...steps: Step[]) {
-      await this.instance.run(...steps);
+      try {
+        await this.instance.run(...steps);
+      } finally {
+        await this.instance.run('SELECT 1');
+      }
     },
     async stream(words: string[]) {
       for (const word of words) void this.instance.note(word);
@@ -282,6 +286,15 @@ test('an operator drops a timer that never fits, and the later ones run', () =>
 
     expect(await echoes.dropWork('e', await echoes.of('e').later())).toBe(true);
     expect(await echoes.show('e')).toMatchObject({ timerCount: 0, timers: [] });
+  }));
+
+test('a tenant that returns gives no timer an id that its earlier rows may have', () =>
+  withCluster(async (cluster, wait) => {
+    const teams = cluster.machine('team');
+    const [old] = await teams.of('a').run(['schedule', 4e12, 'note', 'old']);
+    await teams.remove('a');
+    await wait(1_000);
+    expect((await teams.of('a').run(['schedule', 4e12, 'note', 'new'], ['cancel', old]))[1]).toBe(false);
   }));
 
 test('an effect uses up no attempts while its tenant is full', () =>

@@ -30,3 +30,4 @@ export type { Replayed, TenantWork } from './databases/tenant-work.js';
 export type { StoredInstance } from './outbox/outbox-keeper.js';
 export { dueTimers } from './timers/timer-index.js';
 export type { EffectCall, Linked, MessageTo, TimerCall } from './typed-links.js';
+export { waitAfter } from './timers/timer-waits.js';

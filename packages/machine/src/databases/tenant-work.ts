@@ -7,6 +7,7 @@ import type { KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';
 import {
   absentState,
+  type Head,
   isReturned,
   keyWithSuffix,
   stateOf,
@@ -56,6 +57,8 @@ export interface RanRequest {
 
 const NOTHING_WAITS: ReadonlyMap<string, boolean> = new Map();
 const ID_BYTES = 16;
+/** Half of what the digits of an id hold. */
+const TIMER_NUMBER_BY_TIME_MAX = 36 ** 9 / 2;
 
 /** Computes the keys that the commands of tenants change. Call it only in a tenant's turn, since it reads the store. */
 export class TenantWork {
@@ -91,9 +94,10 @@ export class TenantWork {
   /** It reads one key. @param stored The key of the tenant's record */
   factsOf(store: KvStore, stored: string, database: string): OrderFacts {
     const head = workHeadIn(store, stored);
+    const nowMs = timeAfter(head.timeMs, this.#parts.clock.nowMs());
     return {
-      nowMs: timeAfter(head.timeMs, this.#parts.clock.nowMs()),
-      timersSet: head.timersSet,
+      nowMs,
+      timersSet: nextTimerNumber(head, nowMs),
       effects: Object.keys(this.#machines.get(database)?.effects ?? {}),
       waiting: NOTHING_WAITS,
       knowsAll: false,
@@ -172,12 +176,9 @@ export class TenantWork {
       : undefined;
     if (isFlotillaError(early, 'NotReady')) throw early;
     const code = new ReplayedCode(this.#machines.get(address.machine) as AnyMachine, batch, early);
-    const outbox = outboxOf(
-      pipelineOf(
-        tenant,
-        batch.calls.some(({ outcome }) => isReturned(outcome)),
-      ),
-    );
+    const isCreated = batch.calls.some(({ outcome }) => isReturned(outcome));
+    const setsTimers = batch.calls.some(({ orders }) => orders.some(({ method }) => method === 'schedule'));
+    const outbox = outboxOf(pipelineOf(tenant, isCreated, setsTimers ? batch.nowMs : 0));
     const { changes } = outbox;
     const plan: Plan = {
       address,
@@ -229,12 +230,24 @@ export class TenantWork {
   }
 }
 
-/** A tenant has one batch under way, so its proposed state begins as the stored one. */
-function pipelineOf({ store, address }: StoredInstance, isCreated: boolean): Pipeline {
+/**
+ * A file that is copied in has rows with the ids of timers that it did not bring. If a new timer got such an id, a
+ * command that cancels the old one would cancel the new one. So the numbers in ids never fall behind the time.
+ */
+function nextTimerNumber({ timersSet }: Head, nowMs: number): number {
+  return Math.max(timersSet, Math.min(Math.floor(nowMs), TIMER_NUMBER_BY_TIME_MAX));
+}
+
+/**
+ * A tenant has one batch under way, so its proposed state begins as the stored one.
+ *
+ * @param scheduledAtMs The time of a batch that sets timers
+ */
+function pipelineOf({ store, address }: StoredInstance, isCreated: boolean, scheduledAtMs = 0): Pipeline {
   const exists = isCreated || isTenantAt(store, address.stored);
-  const state = exists
-    ? stateOf(workHeadIn(store, address.stored), { version: FIRST_HEAD.version, value: {}, size: 0 })
-    : absentState();
+  const stored = workHeadIn(store, address.stored);
+  const head = { ...stored, timersSet: nextTimerNumber(stored, scheduledAtMs) };
+  const state = exists ? stateOf(head, { version: FIRST_HEAD.version, value: {}, size: 0 }) : absentState();
   return { address, store, state, baseIds: [], keyChanges: [] };
 }
 

@@ -62,7 +62,7 @@ export class OwnInstance {
   hasWritten = false;
   /** Whether any call has reached the instance. */
   hasReached = false;
-  /** Whether its last calls were refused for a reason that only an operator or a deploy can end. */
+  /** Whether a call was refused for a reason that only an operator or a deploy can end. */
   hasMetTrouble = false;
   readonly #parts: OwnInstanceParts;
   readonly #caller: Caller;
@@ -204,8 +204,7 @@ export class OwnInstance {
       const outcomes = reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
       this.#isCutOff ||= outcomes.some(isEndOfAttempt);
       this.hasReached ||= !outcomes.every(isEndOfAttempt);
-      // A full tenant still answers queries.
-      this.hasMetTrouble = outcomes.some(isTrouble) || (this.hasMetTrouble && kind === 'query');
+      this.hasMetTrouble ||= outcomes.some(isTrouble);
       return outcomes;
     } catch (error) {
       // The request may still be applied, so no later one could keep the order.

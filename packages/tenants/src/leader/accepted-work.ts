@@ -1,12 +1,13 @@
 // No caller would send a timer or a message again. So whatever is wrong with its tenant must only make it wait: each
 // error here reaches the keeper of timers or the sender, and they try again. Only its own command can fail it.
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   type CommandOrigin,
   dueTimers,
   type RanBatch,
   type Replayed,
   type TenantQueue,
+  waitAfter,
 } from '@flotilla/machine/internal';
 import { isEndlessCall, isRefusal, staleRun, type Steps, throwIfRefused } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
@@ -67,24 +68,14 @@ export class AcceptedWork {
   queueOf(address: TenantAddress): TenantQueue {
     const { runs } = this.#parts;
     return {
-      runTimers: (untilMs) =>
-        this.#inTurn(address, 'a timer', async (waiting) => {
-          const {
-            store,
-            address: { stored },
-          } = instanceOf(await runs.prepare(address, true));
-          const due = [...dueTimers(store, stored, untilMs)];
-          if (due.length === 0) return { failures: [], wait: undefined };
-          return await this.#run(address, waiting, {
-            calls: due.map(([dueTimer, call]) => [call, { dueTimer }]),
-            replay: (tenant, batch) =>
-              runs.work.replayTimers(
-                instanceOf(tenant),
-                batch,
-                due.map(([id]) => id),
-              ),
-          });
-        }),
+      runTimers: async (untilMs) => {
+        const run = await this.#inTurn(address, 'a timer', (waiting) =>
+          this.#runTimers(address, waiting, untilMs),
+        ).catch((error: unknown) => ({ failures: [], wait: waitAfter(error) }));
+        const { wait } = run;
+        // The status shows the reason to an operator, who needs the key to drop the timer.
+        return { ...run, wait: wait && { ...wait, reason: `${tenantName(address.key)} waits: ${wait.reason}` } };
+      },
       deliver: (messages, beforeLog) =>
         this.#inTurn(address, 'a message', (waiting) =>
           this.#run(address, waiting, {
@@ -103,6 +94,18 @@ export class AcceptedWork {
           this.#addEdit(address, { run, fail });
         }),
     };
+  }
+
+  async #runTimers(address: TenantAddress, waiting: Waiting, untilMs: number): ReturnType<TenantQueue['runTimers']> {
+    const { runs } = this.#parts;
+    const instance = instanceOf(await runs.prepare(address, true));
+    const due = [...dueTimers(instance.store, instance.address.stored, untilMs)];
+    if (due.length === 0) return { failures: [], wait: undefined };
+    const ids = due.map(([id]) => id);
+    return await this.#run(address, waiting, {
+      calls: due.map(([dueTimer, call]) => [call, { dueTimer }]),
+      replay: (tenant, batch) => runs.work.replayTimers(instanceOf(tenant), batch, ids),
+    });
   }
 
   #inTurn<T>(address: TenantAddress, name: string, work: (waiting: Waiting) => Promise<T>): Promise<T> {
@@ -137,7 +140,7 @@ export class AcceptedWork {
         replay: (batch) =>
           replay(tenant, {
             ...batch,
-            calls: batch.calls.map((each) => ({ ...each, trouble: troubleIn(each.outcome, address, waiting) })),
+            calls: batch.calls.map((each) => ({ ...each, trouble: troubleIn(each.outcome, waiting) })),
           }),
       });
       const { work, result } = ran.replayed as Replayed<T>;
@@ -177,15 +180,12 @@ export class AcceptedWork {
 }
 
 /** The error of a command that has met a full tenant or disk, or that was ended for the sake of `copyFrom`. */
-function troubleIn(outcome: Uint8Array, { key }: TenantAddress, waiting: Waiting): FlotillaError | undefined {
+function troubleIn(outcome: Uint8Array, waiting: Waiting): FlotillaError | undefined {
   try {
     if (isRefusal(outcome)) throwIfRefused(outcome);
     return undefined;
   } catch (error) {
     const isForReplacement = isEndlessCall(error) && waiting().some(({ task }) => task.kind === 'replace');
-    if (!isFlotillaError(error, 'QuotaExceeded')) return isForReplacement ? (error as FlotillaError) : undefined;
-    // The status shows it to an operator, who does not know the key.
-    const message = `for ${tenantName(key)}, ${error.message.replace(/^QuotaExceeded: /, '')}`;
-    return new FlotillaError('QuotaExceeded', { message, details: error.details });
+    return isFlotillaError(error, 'QuotaExceeded') || isForReplacement ? (error as FlotillaError) : undefined;
   }
 }

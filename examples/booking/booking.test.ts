@@ -126,7 +126,10 @@ test.skipIf(findChromium() === undefined)('two pages book seats while servers ar
     outbox: [],
     outboxFailures: [{ name: 'charge', args: ['A1', 'ada'], error: { message: '402 declined' } }],
   });
-  const receiptsSeenBy = (guest: string): string[] => sold.filter((seat) => received[guest]!.includes(idsOf(seat)[0]!));
+  // Results travel as deltas, which copy the digits at either end of an id where they happen to equal earlier bytes.
+  const middleOfId = (seat: string): string => idsOf(seat)[0]!.slice(8, -8);
+  const receiptsSeenBy = (guest: string): string[] =>
+    sold.filter((seat) => received[guest]!.includes(middleOfId(seat)));
   expect([receiptsSeenBy('ada'), receiptsSeenBy('bob')]).toEqual([byAda, [...byBob, 'A7']]);
 
   await bob.getByText('Saturday').click();

@@ -1,11 +1,14 @@
 import { databaseSubject, deploySubject, tenantSubject } from '@flotilla/simulator/internal';
 import type { Scenarios } from './scenario.js';
 
+// These races depend on the random pauses of runs, and not every seed has them. If a change of timing makes one of
+// these scenarios stale, try other seeds first.
 export const TENANT_SCENARIOS: Scenarios = {
   // A leader comes back while its runs are still under way, and with connections that have missed changes. Then it
   // stays, so that commands are quick, and followers run stale queries on files that change.
   'tenants-leader-away-and-back': {
     subject: tenantSubject,
+    seed: 5,
     faultsMs: 30_000,
     config: { compaction: { entries: 200 } },
     workload: { clients: 4, keys: 1 },
@@ -29,7 +32,6 @@ export const TENANT_SCENARIOS: Scenarios = {
   // The subject's own operator deploys the releases. No fault is needed.
   'tenants-get-releases': {
     subject: deploySubject,
-    seed: 3,
     faultsMs: 25_000,
     config: { numGroups: 2, compaction: { entries: 200 } },
     play: () => Promise.resolve(),

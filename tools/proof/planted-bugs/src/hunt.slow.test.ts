@@ -57,7 +57,7 @@ describe('the suite', { timeout: 600_000 }, () => {
 
   // A member that has just refused its release still leads a group, and gets the calls of the others.
   test('finds nothing in tenants that get good and bad releases', async () => {
-    const task = { ...ONE_SEED, seeds: 0, scenarios: ['tenants-get-releases'] };
+    const task = { ...ONE_SEED, seeds: 0, scenarios: ['leader-refuses-its-release'] };
     expect(await context.control.run(task)).toMatchObject({ kind: 'clean' });
   });
 

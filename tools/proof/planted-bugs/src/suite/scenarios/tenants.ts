@@ -1,5 +1,13 @@
 import { databaseSubject, deploySubject, tenantSubject } from '@flotilla/simulator/internal';
-import type { Scenarios } from './scenario.js';
+import type { Scenario, Scenarios } from './scenario.js';
+
+/** The subject's own operator deploys the releases. No fault is needed. */
+const RELEASES: Scenario = {
+  subject: deploySubject,
+  faultsMs: 25_000,
+  config: { numGroups: 2, compaction: { entries: 200 } },
+  play: () => Promise.resolve(),
+};
 
 // These races depend on the random pauses of runs, and not every seed has them. If a change of timing makes one of
 // these scenarios stale, try other seeds first.
@@ -29,11 +37,7 @@ export const TENANT_SCENARIOS: Scenarios = {
     workload: { clients: 3, pauseMs: 50 },
     play: () => Promise.resolve(),
   },
-  // The subject's own operator deploys the releases. No fault is needed.
-  'tenants-get-releases': {
-    subject: deploySubject,
-    faultsMs: 25_000,
-    config: { numGroups: 2, compaction: { entries: 200 } },
-    play: () => Promise.resolve(),
-  },
+  'tenants-get-releases': RELEASES,
+  // A member that has just refused its release still leads a group, and gets the calls of the others.
+  'leader-refuses-its-release': { ...RELEASES, seed: 3 },
 };

@@ -34,7 +34,7 @@ describe('the cluster level', () => {
     const begun = world.virtual.now();
     for (const node of nodes) await node.start({ seeds });
     await world.allReady(...nodes);
-    await world.until(() => levels(world).join() === '9,9,9');
+    await world.until(() => levels(world).join() === '10,10,10');
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
@@ -44,7 +44,7 @@ describe('the cluster level', () => {
     const addresses = [node.address, node.address.replace(/\d+$/, '99')];
     const begun = world.virtual.now();
     await node.start({ listen: addresses, seeds: addresses });
-    await world.until(() => node.node?.mayUse(9) === true);
+    await world.until(() => node.node?.mayUse(10) === true);
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
@@ -56,10 +56,10 @@ describe('the cluster level', () => {
       expect(node.node.status().levelHeldBackBy).toContain(node.node.nodeId);
       await restarted(world, node, { seeds });
     }
-    await world.until(() => levels(world).join() === '9,9,9');
+    await world.until(() => levels(world).join() === '10,10,10');
     for (const { node } of nodes) {
-      expect(node.mayUse(9)).toBe(true);
-      expect(node.mayUse(10)).toBe(false);
+      expect(node.mayUse(10)).toBe(true);
+      expect(node.mayUse(11)).toBe(false);
       expect(node.status().levelHeldBackBy).toEqual([]);
     }
   });
@@ -85,17 +85,17 @@ describe('the cluster level', () => {
     expect(levels(world)).toEqual([1, 1]);
     expect(world.running[0]?.node.status().levelHeldBackBy).toEqual([3]);
     await c?.start();
-    await world.until(() => levels(world).join() === '9,9,9');
+    await world.until(() => levels(world).join() === '10,10,10');
   });
 
   test('once raised, makes the cluster reject joiners and former members of an earlier release, with the reason', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
-    await world.until(() => levels(world).join() === '9,9,9', 120_000);
+    await world.until(() => levels(world).join() === '10,10,10', 120_000);
     const d = world.node('d');
     await d.start({ seeds: [a.address], ...EARLIER });
     await world.until(() => d.node.lifecycle.phase === 'failed');
-    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 9') });
+    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 10') });
     expect(a.node.topology().nodes.size).toBe(3);
     await b.stop();
     await b.start({ seeds: [a.address], ...EARLIER });
@@ -106,7 +106,7 @@ describe('the cluster level', () => {
   test('is also learned by a node without a replica of group 0', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
-    await world.until(() => nodes.every(({ node }) => node.mayUse(9)), 180_000);
+    await world.until(() => nodes.every(({ node }) => node.mayUse(10)), 180_000);
     expect(nodes.some(({ node }) => node.groupStatuses().every(({ group }) => group !== 0))).toBe(true);
   });
 });
@@ -117,7 +117,7 @@ test('is reached by a new cluster even if one seed never starts', async () => {
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);
   for (const node of nodes) await node.start({ seeds });
   await world.virtual.advance(60_000);
-  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(9)])).toEqual([
+  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(10)])).toEqual([
     [1, true],
     [1, true],
   ]);

@@ -100,7 +100,7 @@ const deno = unitTests('deno', {
         'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
         'packages/node/src/http/http-drain.test.ts',
         'packages/quic-transport-ponyfill/test/*.test.ts',
-        'packages/sqlite-engine/src/{connection/recursion-check,running/shared-runs,running/tenant-engine}.test.ts',
+        'packages/sqlite-engine/src/{connection/recursion-check,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
         'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
         ...DIFFERS_BY_RUNTIME,
       ],

@@ -32,7 +32,9 @@ export interface RunTarget {
     statementOfItsOwn(compiled: Compiled): NativeStatement;
   };
   /** In place of the statement's `all`. */
-  readonly allRows?: (statement: NativeStatement, values: readonly SqlValue[]) => readonly unknown[];
+  readonly allRows?: (compiled: Compiled, values: readonly SqlValue[], options: RunOptions) => readonly unknown[];
+  /** Called before each statement, and each row of an iterator. @throws if the function must stop */
+  readonly checkMayGoOn?: () => void;
   /** Only where replicas repeat the writes. */
   readonly writer?: { readonly counters: { remember(): void } };
 }
@@ -198,6 +200,7 @@ export class FunctionRun {
 
   #checkRunning(): void {
     if (this.#hasEnded) throw invalidArgument('db', 'can be used only until its command or query returns');
+    this.#database.checkMayGoOn?.();
   }
 
   #read(compiled: Compiled, method: Method, bindings: Bindings, options: RunOptions): Executed {
@@ -209,7 +212,7 @@ export class FunctionRun {
       const rows =
         method === 'get'
           ? [statement.get(...values)]
-          : (this.#database.allRows?.(statement, values) ?? statement.all(...values));
+          : (this.#database.allRows?.(compiled, values, options) ?? statement.all(...values));
       return { rows, changes: 0, lastInsertRowid: 0 };
     });
   }

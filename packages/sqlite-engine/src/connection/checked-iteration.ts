@@ -5,24 +5,28 @@ import type { NativeDatabase, NativeStatement } from './native-types.js';
 import { withResultCode } from './result-codes.js';
 
 const FAILING_QUERY = "SELECT json('{')";
+const NO_STATEMENT = '--';
 const NO_ERROR = 'not an error';
-/** A name may have 255 bytes (sqlite.org/c3ref/create_function.html). */
-const TOO_LONG_NAME = 'x'.repeat(256);
+/** Without this option, SQLite would crash on the call of `lastMessageOf` (sqlite.org/compile.html#enable_api_armor). */
+const CHECKS_ARGUMENTS = "SELECT 1 WHERE sqlite_compileoption_used('ENABLE_API_ARMOR')";
 
 /** What becomes of an error of `iterate`. `recorded`: the connection still knows its message. */
 export type IterationErrors = 'thrown' | 'recorded' | 'lost';
 
 /** Tries it on an empty database. */
 export function iterationErrorsOf(database: NativeDatabase): IterationErrors {
-  const messageAfter = (sql: string): string => {
-    const statement = database.prepare(sql);
-    Array.from(statement.iterate());
-    return lastMessageOf(database);
-  };
   try {
-    return messageAfter(FAILING_QUERY) !== NO_ERROR && messageAfter('SELECT 1') === NO_ERROR ? 'recorded' : 'lost';
+    Array.from(database.prepare(FAILING_QUERY).iterate());
   } catch {
     return 'thrown';
+  }
+  try {
+    if (database.prepare(CHECKS_ARGUMENTS).get() === undefined) return 'lost';
+    const empty = database.prepare(NO_STATEMENT);
+    const messageAfter = (sql: string): string => (Array.from(database.prepare(sql).iterate()), lastMessageOf(empty));
+    return messageAfter(FAILING_QUERY) !== NO_ERROR && messageAfter('SELECT 1') === NO_ERROR ? 'recorded' : 'lost';
+  } catch {
+    return 'lost';
   }
 }
 
@@ -30,21 +34,25 @@ export function iterationErrorsOf(database: NativeDatabase): IterationErrors {
 export function checkIterations(database: NativeDatabase, errors: IterationErrors): void {
   if (errors === 'thrown') return;
   const prepare = database.prepare.bind(database);
+  const empty = errors === 'recorded' ? prepare(NO_STATEMENT) : undefined;
   database.prepare = (sql) => {
     const statement = prepare(sql);
-    if (errors === 'recorded') checkEnds(database, statement);
+    if (empty !== undefined) checkEnds(statement, empty);
     else statement.iterate = (...values) => statement.all(...values).values();
     return statement;
   };
 }
 
-/** SQLite refuses this call without noting an error, so the runtime throws the message of the last statement. */
-function lastMessageOf(database: NativeDatabase): string {
+/**
+ * SQLite refuses to run an empty statement without noting an error, so the runtime throws the message of the last
+ * statement of that connection.
+ */
+function lastMessageOf(empty: NativeStatement): string {
   // The stack of that error would cost more than a small query.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    database.function(TOO_LONG_NAME, {}, () => null);
+    empty.get();
     return '';
   } catch (error) {
     return (error as Error).message;
@@ -53,7 +61,7 @@ function lastMessageOf(database: NativeDatabase): string {
   }
 }
 
-function checkEnds(database: NativeDatabase, statement: NativeStatement): void {
+function checkEnds(statement: NativeStatement, empty: NativeStatement): void {
   const iterate = statement.iterate.bind(statement);
   const setReadBigInts = statement.setReadBigInts.bind(statement);
   let readsBigInts = false;
@@ -63,7 +71,7 @@ function checkEnds(database: NativeDatabase, statement: NativeStatement): void {
     try {
       for (let next = rows.next(); next.done !== true; next = rows.next())
         yield readsBigInts ? next.value : withNumbers(next.value as Record<string, SqlValue>);
-      const message = lastMessageOf(database);
+      const message = lastMessageOf(empty);
       if (message !== NO_ERROR) throw withResultCode(new Error(message));
     } finally {
       rows.return?.();

@@ -2,11 +2,9 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CommandOrigin, OrderBook } from '@flotilla/machine/internal';
-import { decodeValue, endlessCall, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import {
-  endedCall,
   HAS_FULL_TEXT,
   PAGE_BYTES,
   publicKeyOf,
@@ -15,13 +13,14 @@ import {
   type RunOrder,
   type SizeLimit,
 } from '@flotilla/tenants/internal';
-import type { CommandWrites, RunTarget } from '../commands/function-run.js';
+import type { RunTarget } from '../commands/function-run.js';
 import { runFunction } from '../commands/run-function.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import type { Database, SqlFunctions } from '../database-api.js';
 import { whileChecking } from '../connection/recursion-check.js';
 import { boundedRows } from './bounded-rows.js';
+import { CallLimits } from './call-limits.js';
 import { hasFullText, purgeFullText } from './full-text-purge.js';
 import { aboveLimit, pagesNearLimit } from './size-limit.js';
 import { readRows } from './table-rows.js';
@@ -101,24 +100,13 @@ export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
   { key, caller, call, recursionMs, begin, readsCaller, nowMs, orders }: TenantCall,
-  writes: CommandWrites | undefined,
+  writes: TenantWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
   if (!Array.isArray(args)) throw invalidArgument('args', 'the arguments of a call must be a list');
   const run = [functions, OWN_FUNCTIONS].find((each) => Object.hasOwn(each, call.name))?.[call.name];
   if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
-  const isInterrupted = begin?.();
-  let [statement, firstCheckAt] = [-1, 0];
-  let stop: Error | undefined;
-  const check = (): void => {
-    // Virtual time would stand still.
-    if (statement !== connection.statementCount)
-      [statement, firstCheckAt] = [connection.statementCount, systemRuntime.now()];
-    const ms = systemRuntime.now() - firstCheckAt;
-    if (ms > recursionMs) stop ??= endlessRecursion(call.name, recursionMs, ms);
-    if (isInterrupted?.() === true) stop ??= endedCall(call.name);
-    if (stop !== undefined) throw stop;
-  };
+  const limits = new CallLimits(connection, call, { recursionMs, isInterrupted: begin?.(), writes });
   const work = (db: Database): unknown => {
     Object.assign(
       db,
@@ -129,26 +117,23 @@ export function runFunctionOf(
     return run.call(functions, db, ...(args as never[]));
   };
   try {
-    const result = whileChecking(check, () => runFunction(targetOf(connection), work, writes));
-    if (stop === undefined) return result;
+    const target = targetOf(connection, limits.checkCall);
+    const result = whileChecking(limits.checkRecursion, () => runFunction(target, work, writes));
+    if (limits.stop === undefined) return result;
   } catch (error) {
-    if (stop === undefined) throw error;
+    if (limits.stop === undefined) throw error;
   } finally {
     orders?.book.end();
   }
   // The function may have caught it, and Deno passes on only its message.
-  throw stop;
+  throw limits.stop;
 }
 
-function endlessRecursion(name: string, limitMs: number, ms: number): Error {
-  const message = `a recursive statement of ${shown(name)} has not ended within ${limitMs} ms. Its rows may form a circle: use UNION instead of UNION ALL, or limit the depth`;
-  return endlessCall(message, limitMs, Math.ceil(ms));
-}
-
-function targetOf(connection: PlainConnection): RunTarget {
+function targetOf(connection: PlainConnection, checkMayGoOn: () => void): RunTarget {
   return {
     connection,
-    allRows: boundedRows,
+    checkMayGoOn,
+    allRows: (compiled, values, options) => boundedRows(connection, compiled, values, options),
     reader: {
       read: ({ statement }, read) => connection.watched(() => read(statement as NativeStatement)),
       statementOfItsOwn: (compiled) => connection.compileAgain(compiled),

@@ -10,13 +10,20 @@ import { TenantEngine } from './tenant-engine.js';
 
 const ENDLESS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n';
 const read = (db: Database, sql: string) => db.prepare(sql).all();
+let loopsBegun = 0;
+function loop(db: Database, sql: string) {
+  loopsBegun++;
+  for (const statement = db.prepare(sql); ;) statement.get();
+}
 const FUNCTIONS = {
   commands: {
     run: (db: Database, sql: string) => db.exec(sql),
     /** Each of its statements is short. */
     repeat(db: Database, sql: string) {
+      db.exec('INSERT INTO t VALUES (1)');
       for (const until = performance.now() + 700; performance.now() < until;) db.exec(sql);
     },
+    loop,
     ignoreError(db: Database, sql: string) {
       try {
         db.exec(sql);
@@ -25,7 +32,13 @@ const FUNCTIONS = {
       }
     },
   },
-  queries: { read },
+  queries: {
+    read,
+    loop,
+    readEndlessly(db: Database, sql: string) {
+      for (const _ of db.prepare(sql).iterate());
+    },
+  },
 };
 
 /** Its tenants are all missing. */
@@ -96,6 +109,42 @@ test('the limit on recursion is for each statement, and not for their sum', asyn
     orderOf('commands', [['repeat', ENDLESS.replace('FROM n)', 'FROM n LIMIT 2000)')]], { recursionMs: 500 }),
   );
   expect(settle(run.outcomes[0]![0]!)).toBeUndefined();
+});
+
+const ENDLESS_LOOPS = [
+  ['queries', 'loop', 'SELECT 1'],
+  ['queries', 'readEndlessly', `SELECT 1 FROM ${Array(40).fill("json_each('[1,2]')").join()}`],
+  ['commands', 'loop', 'SELECT 1'],
+  ['commands', 'loop', 'UPDATE t SET a = 1'],
+] as const;
+
+test.each(ENDLESS_LOOPS)(
+  'a loop ends at its time limit, or when it is interrupted: %s, %s',
+  async (kind, name, sql) => {
+    const { engine, orderOf } = await newEngine();
+    let checksLeft = 50;
+    for (const [recursionMs, isInterrupted] of [
+      [20, () => false],
+      [Infinity, () => --checksLeft < 0],
+    ] as const) {
+      using run = engine.run(orderOf(kind, [[name, sql]], { recursionMs }), () => isInterrupted);
+      expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+      expect(run.first).toBeUndefined();
+    }
+  },
+);
+
+test('a command that has met its time limit in a shared transaction does not get that time again', async () => {
+  const { engine, orderOf } = await newEngine();
+  const before = loopsBegun;
+  using run = engine.run(
+    orderOf('commands', [
+      ['loop', 'UPDATE t SET a = 1'],
+      ['run', 'SELECT 1'],
+    ]),
+  );
+  expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+  expect(loopsBegun - before).toBe(1);
 });
 
 test('on the event loop, the fourth large change of one command waits, and other commands do not', async () => {

@@ -22,7 +22,7 @@ export class TenantWrites implements CommandWrites {
   hasChangedSchema: boolean = false;
   hasTried: boolean = false;
   readonly #connection: PlainConnection;
-  readonly #isShared: boolean;
+  readonly isShared: boolean;
   readonly #book: OrderBook | undefined;
   /** How many orders the book had before this command, and at each savepoint that is open. */
   readonly #ordersBefore: number;
@@ -32,7 +32,7 @@ export class TenantWrites implements CommandWrites {
   constructor(connection: PlainConnection, transaction: 'own' | 'shared', book?: OrderBook) {
     this.#book = book;
     this.#ordersBefore = book?.orders.length ?? 0;
-    this.#isShared = transaction === 'shared';
+    this.isShared = transaction === 'shared';
     this.#connection = connection;
   }
 
@@ -42,7 +42,7 @@ export class TenantWrites implements CommandWrites {
     const compiled = connection.compile(write.sql);
     const { kind, tokens, statement } = compiled;
     this.hasTried = true;
-    if (this.#isShared && kind !== 'rows')
+    if (this.isShared && kind !== 'rows')
       throw (this.refusal = new Error('the command needs a transaction of its own'));
     checkWrite(compiled, write);
     this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
@@ -54,7 +54,8 @@ export class TenantWrites implements CommandWrites {
         configure(statement, write, format);
         if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
         const values = argumentsOf(write);
-        return { ...NOTHING, rows: hasFewRows(compiled) ? statement.all(...values) : boundedRows(statement, values) };
+        if (hasFewRows(compiled)) return { ...NOTHING, rows: statement.all(...values) };
+        return { ...NOTHING, rows: boundedRows(connection, compiled, values, { ...write, ...format }) };
       });
       if (kind === 'savepoint') this.#followSavepoint(tokens);
       return executed;

@@ -65,7 +65,10 @@ export interface RunOrder extends MigrationOrder {
   readonly limit: SizeLimit;
   /** A statement is ended once it has added more pages than this, since the disk has no space for them. */
   readonly growthPagesMax: number;
-  /** A call fails with LimitExceeded if one of its recursive statements runs for longer. */
+  /**
+   * A call fails with LimitExceeded if one of its recursive statements runs for longer, or if it begins a statement
+   * after this time. A command that has written may begin statements for five times as long.
+   */
   readonly recursionMs: number;
   readonly requests: readonly CallsOfRequest[];
   /** Without them, commands can order nothing. */

@@ -45,6 +45,10 @@ test('the stored bytes of each kind of value stay as they are', () => {
   );
 });
 
+test('a number that only a subnormal float16 could hold keeps its five bytes, which cborg 7 would make three', () => {
+  expect(toHex(encodeValue(3 * 2 ** -24))).toBe('fa34400000');
+});
+
 const circle: Record<string, unknown> = {};
 circle['self'] = circle;
 

@@ -10,7 +10,8 @@ import type {
   VacuumOrder,
 } from '@flotilla/tenants/internal';
 import { isSameFunction } from './code/function-text.js';
-import { releaseOf } from './code/release-of.js';
+import { digestOfOwnFiles } from './code/own-files.js';
+import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
 import { openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
@@ -33,6 +34,8 @@ export interface RunnerSettings extends EngineSettings {
   readonly functions: TenantFunctions;
   /** The URL of the module that has them too. */
   readonly module: string | undefined;
+  /** The option of that name. */
+  readonly release?: string | undefined;
   /** See `THREAD_SOURCE`. */
   readonly threadSource: string | undefined;
   /** See `RunnerFactory`. */
@@ -41,10 +44,12 @@ export interface RunnerSettings extends EngineSettings {
 
 /** Runs the calls of a member's tenants: in threads if it has their module, and otherwise on the event loop. */
 export class SqliteRunner implements TenantRunner {
-  readonly code: TenantCode;
+  /** With a module, its release is final once `start` has resolved. */
+  code: TenantCode;
   readonly blocks: boolean;
   readonly #engine: TenantEngine;
   readonly #functions: TenantFunctions;
+  readonly #origin: CodeOrigin;
   readonly #runtime: Runtime;
   readonly #eventLoop: EventLoopRunner;
   /** Without a module, it only loads files. */
@@ -55,7 +60,7 @@ export class SqliteRunner implements TenantRunner {
   #isGuarded = false;
   #timer: Timer | undefined;
 
-  constructor({ runtime, functions, threadSource, ...settings }: RunnerSettings) {
+  constructor({ runtime, functions, threadSource, release, ...settings }: RunnerSettings) {
     this.#runtime = runtime;
     this.#eventLoop = new EventLoopRunner(runtime);
     this.#engine = new TenantEngine(settings, functions, runtime);
@@ -70,10 +75,11 @@ export class SqliteRunner implements TenantRunner {
     const { commands, queries } = functions;
     const { migrations } = this.#engine;
     this.#functions = functions;
+    this.#origin = { name: release, module: settings.module };
     this.code = {
       commands: Object.keys(commands),
       queries: Object.keys(queries),
-      release: releaseOf(migrations.own, functions, settings.module),
+      release: releaseOf(migrations.own, functions, this.#origin),
       differsInOrder: (order) => differsInOrder(migrations, order),
     };
   }
@@ -85,7 +91,8 @@ export class SqliteRunner implements TenantRunner {
     this.#timer?.cancel();
     this.#closeUnused();
     const openMax = Math.ceil(this.#share * openTenantsMax(this.#scratch));
-    if (this.blocks) return void (this.#engine.openMax = openMax);
+    const { module } = this.#origin;
+    if (module === undefined) return void (this.#engine.openMax = openMax);
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
     const found = await this.#pool.start(openMax);
     for (const kind of ['commands', 'queries'] as const) {
@@ -100,6 +107,8 @@ export class SqliteRunner implements TenantRunner {
           );
       }
     }
+    const origin = { ...this.#origin, files: digestOfOwnFiles(module, found.imports) };
+    this.code = { ...this.code, release: releaseOf(this.#engine.migrations.own, this.#functions, origin) };
   }
 
   get isDead(): boolean {

@@ -1,15 +1,16 @@
 import { record, shutdown } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { migrationsOf, tenantDefinitionOf, TenantsInMemory } from '@flotilla/sqlite-engine/internal';
-import { TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
+import { sourceOfDatabase, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { SqlFunctions, SqliteCallOptions, SqliteDefinition, SqliteInMemory } from './sqlite-api.js';
 import { checkTenantBytes } from './tenants/define-database.js';
 import type { TenantsOptions } from './tenants/tenants-api.js';
 
 /**
  * Runs migrations, commands and queries in memory, for tests. It needs no folder and no port, and refuses what a member
- * would refuse. `of(key)` is a tenant. `of()` is the single database, or with `numGroups` the tenant without a key. It
- * checks timers, effects and messages, but only `LocalCluster` runs them.
+ * would refuse. `of(key)` is a tenant. `of()` is the tenant without a key if you give a result of `defineDatabase` or
+ * `numGroups`, and otherwise the single database. It checks timers, effects and messages, but only `LocalCluster` runs
+ * them.
  *
  * @example
  * import { sqliteInMemory } from 'flotilla/sqlite';
@@ -26,16 +27,17 @@ export async function sqliteInMemory<Commands extends SqlFunctions, Queries exte
     Partial<Pick<TenantsOptions<Commands, Queries>, 'numGroups' | 'tenantBytesMax' | 'effects'>>,
 ): Promise<SqliteInMemory<Commands, Queries>> {
   record('definition', definition);
-  const { commands, queries = {} as Queries, numGroups, tenantBytesMax = TENANT_BYTES_DEFAULT } = definition;
+  const source = sourceOfDatabase(definition);
+  const { commands, queries = {} as Queries } = definition;
+  const { tenantBytesMax = source?.tenantBytesMax ?? TENANT_BYTES_DEFAULT } = definition;
+  const isSingle = source === undefined && definition.numGroups === undefined;
   checkTenantBytes(tenantBytesMax);
-  const migrations =
-    numGroups === undefined
-      ? await migrationsOf(definition, parsePath)
-      : (await tenantDefinitionOf(definition, parsePath)).migrations;
-  const single =
-    numGroups === undefined
-      ? new (await import('./single/replica/single-in-memory.js')).SingleInMemory(migrations)
-      : undefined;
+  const migrations = isSingle
+    ? await migrationsOf(definition, parsePath)
+    : (await tenantDefinitionOf(definition, parsePath)).migrations;
+  const single = isSingle
+    ? new (await import('./single/replica/single-in-memory.js')).SingleInMemory(migrations)
+    : undefined;
   const tenants = new TenantsInMemory({ commands, queries, effects: definition.effects }, migrations, tenantBytesMax);
   let isOpen = true;
   const stop = async (): Promise<void> => {

@@ -1,4 +1,3 @@
-import type { AnyMachine } from '@flotilla/machine';
 import { DATABASE } from '@flotilla/machine/internal';
 import type { TenantRunner } from './leader/runner.js';
 
@@ -18,6 +17,6 @@ export interface DatabaseSource {
 export type RunnerFactory = (scratch: string, share: number) => TenantRunner & { start(): Promise<void>; stop(): void };
 
 /** Undefined for a typed machine. */
-export function sourceOfDatabase(machine: AnyMachine): DatabaseSource | undefined {
+export function sourceOfDatabase(machine: object): DatabaseSource | undefined {
   return (machine as { readonly [DATABASE]?: DatabaseSource })[DATABASE];
 }

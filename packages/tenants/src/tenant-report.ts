@@ -4,6 +4,7 @@ import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import type { ReleaseState } from './deploys/release-check.js';
+import { RELEASE_IDS_FROM } from './deploys/release.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
 import type { MemberTenants } from './member-tenants.js';
@@ -111,6 +112,8 @@ function releaseOf({ deploys: { state, own } }: ServedDatabase): NonNullable<Ten
   return {
     state: state.kind === 'trying' ? 'checking' : state.kind,
     migrations: own.migrations.map(({ name, id }) => name || id),
+    id: (own.id - RELEASE_IDS_FROM).toString(16).padStart(12, '0'),
+    ...(own.name !== undefined && { name: own.name }),
     ...(state.kind === 'refused' && { reason: state.error.message }),
   };
 }

@@ -183,6 +183,7 @@ export class TenantRequests {
     call: Call,
     newer: NewerRelease | undefined,
   ): Promise<never> {
+    if (newer !== undefined) this.#parts.deploys.checkStillRuns(newer);
     const obstacle = newer?.args.obstacleTo(call);
     if (obstacle !== undefined) throw needsNewerRelease(call, obstacle);
     const { code } = this.#parts;

@@ -115,6 +115,9 @@ export interface TenantsReport {
   readonly release?: {
     readonly state: 'checking' | 'accepted' | 'refused';
     readonly migrations: readonly string[];
+    /** From release 0.10: its id in hexadecimal digits, and the option `release` if the program gives it. */
+    readonly id?: string;
+    readonly name?: string;
     /** Why it was refused. */
     readonly reason?: string;
   };

@@ -10,7 +10,7 @@ type Reported = TenantsReport & { readonly node: number };
 export interface TenantTotals extends Pick<TenantsReport, 'count' | 'bytes' | 'unmigrated' | 'setsTimers'> {
   /** How many could not be migrated. */
   readonly failed: number;
-  /** The members, grouped by their migrations and the state of their check. Those of release 0.8 are left out. */
+  /** The members, grouped by their release and the state of their check. Those of release 0.8 are left out. */
   readonly releases: readonly (Omit<NonNullable<TenantsReport['release']>, 'reason'> & {
     readonly nodes: readonly number[];
   })[];
@@ -35,10 +35,11 @@ function totalsOf(all: readonly Reported[]): TenantTotals {
   // Several members may have tried the same tenant, and each names only its first ones.
   const named = new Set(all.flatMap(({ failed }) => failed.map(({ key }) => key)));
   const unnamed = all.reduce((total, { failed, failedCount }) => total + failedCount - failed.length, 0);
-  const alike = Map.groupBy(all, ({ release }) => JSON.stringify([release?.state, release?.migrations]));
+  const alike = Map.groupBy(all, ({ release }) => JSON.stringify([release?.state, release?.migrations, release?.id]));
   const releases = [...alike.values()].flatMap((members) => {
-    const { state, migrations = [] } = members[0]?.release ?? {};
-    return state === undefined ? [] : [{ nodes: members.map(({ node }) => node), state, migrations }];
+    if (members[0]?.release === undefined) return [];
+    const { reason: _reason, ...release } = members[0].release;
+    return [{ nodes: members.map(({ node }) => node), ...release }];
   });
   return {
     count: sum('count'),

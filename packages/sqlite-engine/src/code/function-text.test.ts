@@ -1,13 +1,18 @@
+import { transform } from 'esbuild';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isSameFunction, parametersOf, plainTextOf } from './function-text.js';
+import { isSameFunction, parametersOf, syntaxOf } from './function-text.js';
 
 test.for<[string, number]>([
   ['db => db', 0],
   ['() => 1', 0],
   ['add(db, name, { a, b } = { a: [1, 2], b: f(",", 2) },) {}', 2],
   ['function (db /*, old */, name = `a, b`) { return [1, 2]; }', 1],
+  ['add(db, pattern = /[,)"]/, name) { return import.meta.url + super.name; }', 2],
+  ["async ['a(b']( db, name) {}", 1],
   ['(db, ...rest) => 1', 2 ** 30],
+  ['function (db) { return arguments[1]; }', 2 ** 30],
+  [String(Math.max.bind(Math)), 2 ** 30],
 ])('%s takes %d arguments', ([text, count]) => {
   expect(parametersOf(text)).toBe(count);
 });
@@ -43,10 +48,30 @@ test.for<[string, string, boolean]>([
   expect(isSameFunction(SELL.replace(old, replacement), SELL)).toBe(isSame);
 });
 
-test('Node and Deno give a function with types the same plain text', () => {
-  expect(plainTextOf("(db          , id        ) => { /* x */ return (db.get('a', id)       ); }")).toBe(
-    plainTextOf('(db, id)=>{\n return db.get("a", id);\n}'),
-  );
+test.for([
+  String.raw`(db, url) => { if (!/^https?:\/\//.test(url)) { throw new Error('this is no link'); } return db.run(url).changes; }`,
+  `(db, text) => { const plain = text.replace(/['"]/g, ''); return db.prepare('SELECT 1').get(plain)?.name ?? 'none'; }`,
+  "(db, ids) => db.prepare(`SELECT ${ids.map((id) => { return `? /* ${id} */`; }).join(', ')} FROM guests`).all(0x10)",
+  String.raw`(db) => db.exec('caf\u00e9 née\nnext', 10n, 1e-7)`,
+])('a function is the same after esbuild: %s', async (text) => {
+  for (const minify of [false, true]) {
+    const { code } = await transform(`run = ${text}`, { minify });
+    expect(isSameFunction(code.replace(/^run ?= ?/, '').replace(/;\n$/, ''), text)).toBe(true);
+  }
+});
+
+test.for<[string, string, boolean]>([
+  [
+    "(db   , id   ) => { /* x */ ;  return (db.get('a', id, 1n)   ); }",
+    '(db, id)=>{\n return db.get("a", id, 1n);\n}',
+    true,
+  ],
+  ["(db, ids) => `${ids.map(() => '?')}`", "(db, ids)=>`${ids.map(()=>'?')}`", true],
+  ['(db, a, b) => (a + b) * 2', '(db, a, b) => a + b * 2', false],
+  ['(db) => /a/', '(db) => /b/', false],
+  ['(db) => 1n', '(db) => 2n', false],
+])('%s and %s have the same syntax: %s', ([one, other, isSame]) => {
+  expect(syntaxOf(one) === syntaxOf(other)).toBe(isSame);
 });
 
 test('any text has an answer', () => {

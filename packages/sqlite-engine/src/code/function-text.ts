@@ -1,43 +1,60 @@
 // What the source text of a command or a query tells about it. Runtimes and bundlers change that text in small ways.
 import { ANY_PARAMETERS } from '@flotilla/tenants/internal';
+import {
+  type Function as FunctionNode,
+  type Node,
+  type ObjectExpression,
+  type Options,
+  parseExpressionAt,
+  type Property,
+  tokTypes,
+} from 'acorn';
+import { type SourceToken, sourceTokensOf } from './source-tokens.js';
 
-/** Spaces and comments, or else one token: a string, a template, a word, a number or any other character. */
-const TOKEN =
-  /\s+|\/\/[^\n]*|\/\*[^]*?\*\/|('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[^]|[^`\\])*`|[\p{L}\p{N}_$]+|\.{3}|=>|[^])/gu;
+/** A function is parsed without the module or the class around it. */
+const ALONE: Options = {
+  ecmaVersion: 'latest',
+  allowImportExportEverywhere: true,
+  allowSuperOutsideMethod: true,
+  checkPrivateFields: false,
+};
+/** The fields of a syntax tree that depend on how the code was printed. */
+const LAYOUT: ReadonlySet<string> = new Set(['start', 'end', 'raw']);
+const BRANCH = /^(?:if|else|for|while|return|throw|try|catch)$/;
+const LOGIC = /^(?:if|for|while|throw|try)$|^[-+*/%<>!]/;
 
-const BRANCHES = 'if|else|for|while|return|throw|try|catch';
-const NAME = new RegExp(String.raw`(?<![\w$.])(?!(?:${BRANCHES})\b)[\p{L}_$][\p{L}\p{N}_$]*`, 'gu');
-const LOGIC = new RegExp(
-  String.raw`\b(?:if|for|while|throw|try)\b|(?<![\w$])\.?\d[\w.]*(?:-\d+)?|(?<!=)[-+*/%<>!]`,
-  'g',
-);
-
-function tokensOf(text: string): string[] {
-  return Array.from(text.matchAll(TOKEN)).flatMap(([, token]) => token ?? []);
+/** Undefined for a native function, and for syntax that is newer than the parser. */
+function treeOf(text: string): FunctionNode | undefined {
+  // The text of a method is an expression only within an object.
+  for (const property of [`run: ${text}`, text]) {
+    try {
+      const { properties } = parseExpressionAt(`{${property}}`, 0, ALONE) as ObjectExpression;
+      const { value } = properties[0] as Property;
+      if ('params' in value) return value;
+    } catch {
+      // It has the other form, or neither.
+    }
+  }
+  return undefined;
 }
 
-/** The text without what differs between Node and Deno, which each take the types out in their own way. */
-export function plainTextOf(text: string): string {
-  return tokensOf(text)
-    .filter((token) => !/^[(){};,]$/.test(token))
-    .map((token) => (/^['"]/.test(token) ? token.slice(1, -1) : token))
-    .join(' ');
+/** The syntax tree as text. It is equal on Node and Deno, which each take the types out in their own way. */
+export function syntaxOf(text: string): string {
+  return JSON.stringify(treeOf(text) ?? text, (field, value: unknown) => {
+    if (LAYOUT.has(field)) return undefined;
+    // Node leaves a semicolon in the place of some types.
+    if (Array.isArray(value)) return value.filter((node: Node | null) => node?.type !== 'EmptyStatement') as unknown;
+    return typeof value === 'bigint' ? String(value) : value;
+  });
 }
 
 /** How many arguments a function takes after `db`. Unlike its `length`, that includes those with defaults. */
 export function parametersOf(text: string): number {
-  const tokens = tokensOf(text);
-  if (tokens.includes('arguments') || text.includes('[native code]')) return ANY_PARAMETERS;
-  if (tokens[1] === '=>') return 0;
-  let [depth, commas] = [0, 0];
-  for (let at = tokens.indexOf('('); at < tokens.length; at++) {
-    const token = tokens[at] as string;
-    if ('([{'.includes(token)) depth++;
-    else if (')]}'.includes(token) && --depth === 0) break;
-    else if (depth === 1 && token === '...') return ANY_PARAMETERS;
-    else if (depth === 1 && token === ',' && tokens[at + 1] !== ')') commas++;
-  }
-  return commas;
+  const params = treeOf(text)?.params;
+  if (params === undefined || params.at(-1)?.type === 'RestElement') return ANY_PARAMETERS;
+  return sourceTokensOf(text).some((token) => token.text === 'arguments')
+    ? ANY_PARAMETERS
+    : Math.max(0, params.length - 1);
 }
 
 /**
@@ -47,34 +64,57 @@ export function parametersOf(text: string): number {
  */
 export function isSameFunction(given: string, imported: string): boolean {
   if (given === imported) return true;
-  const [one, other] = [tokensOf(given), tokensOf(imported)];
-  const isIn = (words: readonly string[], all: readonly string[]): boolean => words.every((word) => all.includes(word));
-  const [strings, otherStrings] = [wordsInStrings(one), wordsInStrings(other)];
+  const [one, other] = [partsOf(given), partsOf(imported)];
   return (
     parametersOf(given) === parametersOf(imported) &&
-    isIn(strings, otherStrings) &&
-    isIn(otherStrings, strings) &&
-    isIn(propertiesOf(other), [...one, ...strings]) &&
-    isIn(propertiesOf(one), [...other, ...otherStrings, 'default']) &&
-    (setOf(one, NAME) !== setOf(other, NAME) || setOf(one, LOGIC) === setOf(other, LOGIC))
+    areEqual(one.strings, other.strings) &&
+    isAmong(other.properties, [...one.words, ...one.strings]) &&
+    isAmong(one.properties, [...other.words, ...other.strings, 'default']) &&
+    (!areEqual(one.names, other.names) || areEqual(one.logic, other.logic))
   );
 }
 
-/** The tokens of a kind, each once. Printers write a number in different ways. */
-function setOf(tokens: readonly string[], kind: RegExp): string {
-  const code = tokens.filter((token) => !/^['"`]/.test(token)).join(' ');
-  const found = code.replaceAll(/(?<=\d(?:e)?) ([.-]) (?=\d)|(\.) (?=\d)/g, '$1$2').match(kind) ?? [];
-  const plain = found.map((each) => (/^\.?\d/.test(each) ? String(Number(each.replaceAll(/_|n$/g, ''))) : each));
-  return [...new Set(plain)].sort().join(' ');
+/** `names` are the `words` of the code without its branches. `logic` has numbers, operators and branches. */
+type Parts = Readonly<Record<'words' | 'properties' | 'names' | 'strings' | 'logic', Set<string>>>;
+
+function partsOf(source: string): Parts {
+  const parts: Parts = {
+    words: new Set(),
+    properties: new Set(),
+    names: new Set(),
+    strings: new Set(),
+    logic: new Set(),
+  };
+  const tokens = outsideOfPlaceholders(sourceTokensOf(source));
+  for (const [at, { type, text, value }] of tokens.entries()) {
+    if (type === tokTypes.string || type === tokTypes.template) {
+      for (const word of String(value).match(/[a-z]\w+|\d+/gi) ?? []) parts.strings.add(word);
+    } else if (type === tokTypes.num) parts.logic.add(String(value));
+    else if (type !== tokTypes.regexp && LOGIC.test(text)) parts.logic.add(text.replace(/(?<=.)=+$/, ''));
+    if (type !== tokTypes.name && type.keyword === undefined) continue;
+    parts.words.add(text);
+    if (tokens[at - 1]?.type === tokTypes.dot || tokens[at - 1]?.type === tokTypes.questionDot)
+      parts.properties.add(text);
+    if (!BRANCH.test(text)) parts.names.add(text);
+  }
+  return parts;
 }
 
-/** Without the expressions in templates, and the escapes. */
-function wordsInStrings(tokens: readonly string[]): string[] {
-  const strings = tokens.filter((token) => token.length > 1 && /^['"`]/.test(token));
-  const text = strings.join(' ').replaceAll(/\$\{[^}]*\}|\\(?:u\{?[\da-f]+|x[\da-f]{2}|.)/gi, ' ');
-  return text.match(/[a-z]\w+|\d+/gi) ?? [];
+/** Leaves out the expressions in templates, where a bundler makes variables of the properties of imports. */
+function outsideOfPlaceholders(tokens: readonly SourceToken[]): SourceToken[] {
+  let depth = 0;
+  return tokens.filter(({ type }) => {
+    if (type === tokTypes.dollarBraceL || (type === tokTypes.braceL && depth > 0)) depth++;
+    else if (type === tokTypes.braceR && depth > 0) depth--;
+    return depth === 0;
+  });
 }
 
-function propertiesOf(tokens: readonly string[]): string[] {
-  return tokens.filter((token, at) => tokens[at - 1] === '.' && /^[\p{L}_$]/u.test(token));
+function areEqual(one: ReadonlySet<string>, other: ReadonlySet<string>): boolean {
+  return one.size === other.size && isAmong(one, other);
+}
+
+function isAmong(words: ReadonlySet<string>, all: Iterable<string>): boolean {
+  const known = new Set(all);
+  return [...words].every((word) => known.has(word));
 }

@@ -1,39 +1,47 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { type MigrationList, type Release, RELEASE_IDS_FROM, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
-import { parametersOf, plainTextOf } from './function-text.js';
+import { parametersOf, syntaxOf } from './function-text.js';
+import { legacyIdOf } from './legacy-release-id.js';
+import { sourceTokensOf } from './source-tokens.js';
 
-/**
- * What the other members learn of this member's code.
- *
- * @param module Its URL. Without it, a change that is only in a helper function or behind a wrapper does not show
- */
-export function releaseOf(list: MigrationList, { commands, queries }: TenantFunctions, module?: string): Release {
-  const all = Object.entries({ ...commands, ...queries }).sort(([one], [other]) => (one < other ? -1 : 1));
-  const texts = all.map(([name, run]) => ({
-    name,
-    text: plainTextOf(String(run)),
-    parameters: parametersOf(String(run)),
-  }));
-  const digest = createHash('sha256')
-    .update(JSON.stringify([list.schema, texts, module && textOf(module)]))
-    .digest();
+/** What a program tells about its code, besides its functions. */
+export interface CodeOrigin {
+  /** The option `release`. */
+  readonly name?: string | undefined;
+  /** The URL of `module`, and the result of `digestOfOwnFiles`. */
+  readonly module?: string | undefined;
+  readonly files?: string | undefined;
+}
+
+/** What the other members learn of this member's code. */
+export function releaseOf(
+  list: MigrationList,
+  { commands, queries }: TenantFunctions,
+  { name, module, files }: CodeOrigin,
+): Release {
+  const all = Object.entries({ ...commands, ...queries })
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([key, run]) => ({ name: key, text: String(run), parameters: parametersOf(String(run)) }));
+  // Functions may come from a package, whose files do not count.
+  const signatures = all.map((each) => [each.name, each.parameters]);
+  const known = files ?? name;
+  const code = digestOf([signatures, known ?? all.map(({ text }) => syntaxOf(text))]);
   return {
     ...list,
-    id: RELEASE_IDS_FROM + digest.readUIntBE(0, 6),
-    functions: texts.map(({ name, text, parameters }) => ({ name, parameters, words: wordsOf(text) })),
+    id: RELEASE_IDS_FROM + digestOf([list.schema, code, name]),
+    legacyId: legacyIdOf(list.schema, all, module),
+    name,
+    code: known === undefined ? undefined : code,
+    functions: all.map(({ text, ...outline }) => ({ ...outline, words: wordsInCode(text) })),
   };
 }
 
-/**
- * Empty for a module that is not a file, such as one with an `https:` URL. If a file is missing, its import reports
- * that.
- */
-function textOf(module: string): string {
-  try {
-    return plainTextOf(readFileSync(new URL(module), 'utf8'));
-  } catch {
-    return '';
-  }
+function wordsInCode(source: string): string[] {
+  const texts = sourceTokensOf(source).map(({ text }) => text);
+  return wordsOf(texts.join(' '));
+}
+
+function digestOf(parts: readonly unknown[]): number {
+  return createHash('sha256').update(JSON.stringify(parts)).digest().readUIntBE(0, 6);
 }

@@ -1,9 +1,11 @@
 // How a thread gets the functions of the program.
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import * as modules from 'node:module';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { invalidConfig } from '@flotilla/errors/internal';
+import type { ResolvedImport } from '../code/own-files.js';
+import { readablePathOf } from '../code/readable-files.js';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 
 /** The loader of tsx, among the flags of Node: by its name, or by the URL that its command passes. */
@@ -14,8 +16,12 @@ type Exports = Partial<TenantFunctions> & { readonly default?: Partial<TenantFun
 /** From Node 22.15 on, and in Deno. The types of this repository are those of an older Node. */
 interface Hooks {
   registerHooks?(hooks: {
-    resolve(specifier: string, context: unknown, next: (specifier: string, context: unknown) => Resolved): Resolved;
+    resolve(specifier: string, context: Context, next: (specifier: string, context: Context) => Resolved): Resolved;
   }): { deregister(): void };
+}
+
+interface Context {
+  readonly parentURL?: string;
 }
 
 interface Resolved {
@@ -28,6 +34,7 @@ interface Imported {
    * Differs once the module, or any file that it imports, has changed. Undefined if the runtime does not name those.
    */
   readonly digest: string | undefined;
+  readonly imports: readonly ResolvedImport[];
 }
 
 /**
@@ -35,8 +42,9 @@ interface Imported {
  * @throws {FlotillaError} InvalidConfig
  */
 export async function importModule(module: string | undefined, startedAtMs: number): Promise<Imported> {
-  if (module === undefined) return { functions: { commands: {}, queries: {} }, digest: '' };
+  if (module === undefined) return { functions: { commands: {}, queries: {} }, digest: '', imports: [] };
   const urls = new Set([module]);
+  const imports: ResolvedImport[] = [];
   let isImported = false;
   try {
     await registerTsx(module);
@@ -44,6 +52,7 @@ export async function importModule(module: string | undefined, startedAtMs: numb
       resolve(specifier, context, next) {
         const resolved = next(specifier, context);
         if (isImported && !urls.has(resolved.url)) checkUnchanged(resolved.url, startedAtMs);
+        if (!isImported) imports.push({ parent: context.parentURL ?? '', specifier, url: resolved.url });
         urls.add(resolved.url);
         return resolved;
       },
@@ -51,7 +60,7 @@ export async function importModule(module: string | undefined, startedAtMs: numb
     const exported = (await import(module)) as Exports;
     isImported = true;
     const { commands = {}, queries = {} } = exported.commands === undefined ? (exported.default ?? {}) : exported;
-    return { functions: { commands, queries }, digest: hooks && digestOf(urls) };
+    return { functions: { commands, queries }, digest: hooks && digestOf(urls), imports };
   } catch (cause) {
     throw invalidConfig('module', `a thread cannot import ${module}: ${(cause as Error).message}`);
   }
@@ -83,15 +92,4 @@ function digestOf(urls: ReadonlySet<string>): string {
 function contentOf(url: string): Uint8Array | string {
   const path = readablePathOf(url);
   return path === undefined ? '' : readFileSync(path);
-}
-
-/**
- * Undefined for what is not a file, or may not be read. Those are packages in Deno's cache, whose paths have a version.
- */
-function readablePathOf(url: string): string | undefined {
-  if (!url.startsWith('file:')) return undefined;
-  const path = fileURLToPath(url);
-  const { Deno } = globalThis as { Deno?: { permissions: { querySync(permission: object): { state: string } } } };
-  const mayRead = (Deno?.permissions.querySync({ name: 'read', path }).state ?? 'granted') === 'granted';
-  return mayRead && existsSync(path) ? path : undefined;
 }

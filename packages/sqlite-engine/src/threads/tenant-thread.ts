@@ -1,7 +1,14 @@
 import { Worker } from 'node:worker_threads';
 import { decodeError } from '@flotilla/errors';
 import { internalError, shown } from '@flotilla/errors/internal';
-import { type Answer, type Names, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
+import {
+  type Names,
+  type Notice,
+  type Question,
+  SHARED,
+  type ThreadMessage,
+  type ThreadSettings,
+} from './thread-messages.js';
 
 /** By default it may grow to about 200 MiB in each thread, and a call's garbage is small. */
 const YOUNG_GENERATION_MIB = 12;
@@ -24,7 +31,9 @@ export class TenantThread {
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
     });
     this.started = this.#nextAnswer() as Promise<Names>;
-    this.#worker.on('message', (answer: Answer) => {
+    this.#worker.on('message', (message: ThreadMessage) => {
+      const answer = message?.answer;
+      if (answer === undefined) return;
       if ('error' in answer) this.#waiting?.reject(decodeError(answer.error));
       else this.#waiting?.resolve(answer.value);
     });

@@ -8,16 +8,26 @@ import { hasMoreChunks } from '../running/held-changes.js';
 import type { EngineRun } from '../running/engine-run.js';
 import { TenantEngine } from '../running/tenant-engine.js';
 import { importModule } from './imported-module.js';
-import { type Answer, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
+import {
+  type Answer,
+  type Notice,
+  type Question,
+  SHARED,
+  type ThreadMessage,
+  type ThreadSettings,
+} from './thread-messages.js';
 
 const port = parentPort as MessagePort;
 /** A chunk moves to the member. A copy would stay here as garbage. */
 const answer = (given: Answer, chunk?: Chunk): void =>
-  port.postMessage(given, chunk === undefined ? [] : [chunk.changes.buffer as ArrayBuffer]);
+  port.postMessage(
+    { answer: given } satisfies ThreadMessage,
+    chunk === undefined ? [] : [chunk.changes.buffer as ArrayBuffer],
+  );
 const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaError(error)) });
 
 async function serve(settings: ThreadSettings): Promise<void> {
-  const { functions, digest } = await importModule(settings.module, settings.startedAtMs);
+  const { functions, digest, imports } = await importModule(settings.module, settings.startedAtMs);
   const engine = new TenantEngine(settings, functions, systemRuntime);
   const { shared, openMax, share } = settings;
   Object.assign(engine, { openMax, share, isInThread: true });
@@ -61,6 +71,7 @@ async function serve(settings: ThreadSettings): Promise<void> {
       commands: textsOf(functions.commands),
       queries: textsOf(functions.queries),
       digest,
+      imports,
     },
   });
 }

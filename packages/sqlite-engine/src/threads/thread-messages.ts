@@ -1,5 +1,6 @@
 // What a member and its threads say to each other. A thread answers each question before it reads the next message.
 import type { Chunk, LoadOrder, Run, RunOrder, VacuumOrder } from '@flotilla/tenants/internal';
+import type { ResolvedImport } from '../code/own-files.js';
 import type { EngineSettings } from '../running/tenant-engine.js';
 
 /** The `workerData` of a thread. It answers with its `Names` once it has imported the module. */
@@ -43,6 +44,7 @@ export interface Names {
   readonly queries: ReadonlyMap<string, string>;
   /** Of the files that it has imported; undefined if it cannot tell which those are. */
   readonly digest: string | undefined;
+  readonly imports: readonly ResolvedImport[];
 }
 
 export interface RunAnswer extends Pick<
@@ -55,3 +57,6 @@ export interface RunAnswer extends Pick<
 
 /** An error is in its wire form. */
 export type Answer = { readonly value: Names | RunAnswer | Chunk } | { readonly error: Uint8Array };
+
+/** Others post to the same port, such as `node --watch` for each import. Their messages have no `answer`. */
+export type ThreadMessage = { readonly answer?: Answer } | null | undefined;

@@ -17,6 +17,7 @@ import type { DatabaseDefinition, DefinedDatabase, WithCheckedNames } from './te
 
 /** A tenant with some tables needs this much, and a change of a larger one could not be read from its WAL. */
 const TENANT_BYTES = { least: 65_536, most: 32 * 2 ** 30 };
+const RELEASE_LENGTH_MAX = 128;
 
 /**
  * Defines a machine whose instances are SQLite databases on disk, called tenants. Give the result to `replicate`, in
@@ -50,12 +51,13 @@ export function defineDatabase<
   if (Object.keys(schemas ?? {}).some((name) => Object.hasOwn(commands, name) || Object.hasOwn(queries, name)))
     throw invalidArgument('schemas', 'a database has no schemas. Check the arguments at the start of each function');
   const module = urlOf(definition.module);
+  const release = releaseNameOf(definition.release);
   const source: DatabaseSource = {
     tenantBytesMax,
     async load() {
       const [checked, threadSource] = [await tenantDefinitionOf(code, parsePath), await loadThreadSource()];
       const pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
-      const settings = { ...checked, runtime: systemRuntime, module, threadSource, pagesMax };
+      const settings = { ...checked, runtime: systemRuntime, module, release, threadSource, pagesMax };
       return (scratch, share) => new SqliteRunner({ ...settings, scratch: `${scratch}/`, share });
     },
   };
@@ -67,6 +69,14 @@ export function checkTenantBytes(bytes: number): void {
   check('tenantBytesMax', bytes, POSITIVE);
   const { least, most } = TENANT_BYTES;
   if (bytes < least || bytes > most) throw badArgument('tenantBytesMax', `be from ${least} to ${most}`, bytes);
+}
+
+/** A module that is spread into the definition may export something else under this name, such as a table. */
+function releaseNameOf(release: unknown): string | undefined {
+  const name = typeof release === 'string' || typeof release === 'number' ? String(release) : '';
+  if (name.length > RELEASE_LENGTH_MAX)
+    throw badArgument('release', `have at most ${RELEASE_LENGTH_MAX} characters`, name);
+  return name === '' ? undefined : name;
 }
 
 function urlOf(module: URL | string | undefined): string | undefined {

@@ -26,6 +26,7 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
     module: _4,
     tenantBytesMax: _5,
     effects: _6,
+    release: _7,
     ...ofServer
   } = options;
   const history = { historyVersions: TENANT_HISTORY.versions, historyBytes: TENANT_HISTORY.bytes };

@@ -23,6 +23,11 @@ export interface DatabaseDefinition<Commands extends SqlFunctions, Queries exten
    * delays only its own tenant. Without it, they run on the event loop.
    */
   readonly module?: URL | string;
+  /**
+   * A name for this release of your code, such as a commit hash, of up to 128 characters. The status shows it. Members
+   * with different names have different releases, also where Flotilla sees no change in your code.
+   */
+  readonly release?: string | undefined;
   /** No command may make a tenant larger than this, unless it only deletes (default 4 GiB). */
   readonly tenantBytesMax?: number;
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NOTES } from '../../test/tenant-cluster.js';
-import { sqliteInMemory } from '../index.js';
+import { defineDatabase, sqliteInMemory } from '../index.js';
 
 test('each key has a database of its own, with the rules of a member', async () => {
   await using tenants = await sqliteInMemory({ ...NOTES, tenantBytesMax: 65_536 });
@@ -31,4 +31,26 @@ test('each key has a database of its own, with the rules of a member', async () 
   await expect(b.read(endless)).rejects.toMatchObject({ code: 'LimitExceeded' });
   await expect(b.read('SELECT * FROM t')).rejects.toThrow('no such table');
   expect([await a.texts(), await b.texts(), await b.who()]).toEqual([['x'], [10], ['b', undefined]]);
+});
+
+test('a result of defineDatabase runs on the engine of tenants, also without a key', async () => {
+  await using tested = await sqliteInMemory(
+    defineDatabase({
+      ...NOTES,
+      migrations: [...NOTES.migrations, 'CREATE TABLE tags (name UNIQUE ON CONFLICT ROLLBACK)'],
+      commands: { ...NOTES.commands, order: (db) => [db.schedule(db.now + 1, 'add'), db.effect('mail', [])].length },
+      effects: { mail: async () => undefined },
+      tenantBytesMax: 65_536,
+    }),
+  );
+  expect(await tested.of().order()).toBe(2);
+  await expect(tested.of().fill(100)).rejects.toMatchObject({ code: 'QuotaExceeded' });
+});
+
+test('a release has a short name, and a table of that name in a spread module is ignored', () => {
+  expect(() => defineDatabase({ ...NOTES, release: 'x'.repeat(129) })).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument' }),
+  );
+  for (const release of ['x'.repeat(128), { columns: [] } as never])
+    expect(() => defineDatabase({ ...NOTES, release })).not.toThrow();
 });

@@ -32,7 +32,20 @@ export function hasNewMigrations(record: DeployRecord | undefined, { schema, mig
 
 /** The number of a release's first deploy, if the record still has it. */
 export function firstDeployOf(record: DeployRecord | undefined, release: Release): number | undefined {
-  return record?.firstDeploys.find(([id]) => id === release.id)?.[1];
+  const firstDeploys = new Map<number | undefined, number>(record?.firstDeploys);
+  return firstDeploys.get(release.id) ?? firstDeploys.get(legacyIdIn(record, release));
+}
+
+/**
+ * The id under which members of Flotilla 0.9 run the same program, if any still does. An upgrade of Flotilla is no
+ * deploy: it must neither move the calls to the upgraded members, nor refuse any.
+ */
+function legacyIdIn(record: DeployRecord | undefined, { legacyId }: Release): number | undefined {
+  if (!Object.values(record?.members ?? {}).some(({ release }) => release === legacyId)) return undefined;
+  const firstDeploys = record?.firstDeploys ?? [];
+  const [, first] = firstDeploys.find(([id]) => id === legacyId) ?? [];
+  // Only one release takes its place. A second one has changed what Flotilla 0.9 does not see.
+  return firstDeploys.filter(([, deploy]) => deploy === first).length === 1 ? legacyId : undefined;
 }
 
 /** The record after a member has passed with a release. @param members The ids of all members */
@@ -41,7 +54,8 @@ export function withDeploy(
   release: Release,
   { member, members }: { readonly member: number; readonly members: readonly number[] },
 ): DeployRecord {
-  const deploy = record?.release === release.id ? record.deploy : (record?.deploy ?? 0) + 1;
+  const isLastDeploy = record !== undefined && [release.id, legacyIdIn(record, release)].includes(record.release);
+  const deploy = isLastDeploy ? record.deploy : (record?.deploy ?? 0) + 1;
   const earlier = [
     ...(record?.migrations ?? []).map((each, position) => ({ ...each, position })),
     ...(record?.reverted ?? []),

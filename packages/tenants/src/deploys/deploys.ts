@@ -161,12 +161,27 @@ export class Deploys {
 
   /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
   leaveTo({ members }: NewerRelease, group: number): void {
+    // The calls of another database would bring the group back.
+    const suitable = members.filter((id) => this.#isUp(id) && this.#member.suitsOthers(id));
+    this.#code.handOver(group, suitable);
+  }
+
+  /**
+   * Call it before a call is refused for a newer release. If the last member of that release is just stopping, the call
+   * waits the moment until that member is forgotten, and then no longer needs the release.
+   *
+   * @throws {FlotillaError} NotReady
+   */
+  checkStillRuns({ release, members }: NewerRelease): void {
+    const own = this.#others.all.flatMap(([member, { id }]) => (id === release.id ? [member] : []));
+    if ([...own, ...members].some((id) => this.#isUp(id))) return;
+    void this.#others.refresh();
+    throw notReady('the last member of a newer release is stopping, or does not answer');
+  }
+
+  #isUp(member: number): boolean {
     const peers = peersOf(this.#member.node);
-    this.#code.handOver(
-      group,
-      // The calls of another database would bring the group back.
-      members.filter((id) => peers?.isReachable(id) === true && peers.isAlive(id) && this.#member.suitsOthers(id)),
-    );
+    return peers?.isReachable(member) === true && peers.isAlive(member);
   }
 
   get #accepted(): DeployedRelease | undefined {

@@ -1,5 +1,6 @@
 import { list, nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { DatabaseMember } from '../tenant-member.js';
 import { DEPLOYED_RELEASE, type DeployedRelease, type Release } from './release.js';
 
@@ -44,7 +45,8 @@ export class MemberReleases {
     requests.serve(database, ASK_RELEASE, async (ids) => {
       const [release, known] = [accepted(), new Set(ids)];
       const migrations = release?.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each)) ?? [];
-      return release && { ...release, migrations };
+      const code = member.node.mayUse(FeatureLevel.codeDigests) ? release?.code : undefined;
+      return release && { ...release, migrations, code };
     });
     requests.serve(database, ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
   }

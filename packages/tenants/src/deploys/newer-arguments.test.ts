@@ -76,3 +76,13 @@ test.for<[string, boolean]>([
   const unseen = new NewerArguments(older, newer, new SeenArguments(older));
   expect(unseen.obstacleTo(callOf('wrapped', ['Ada'])) === undefined).toBe(canRun);
 });
+
+test.for<[number | undefined, number | undefined, boolean]>([
+  [7, 7, true],
+  [7, 8, false],
+  [undefined, undefined, false],
+])('with the digests %s and %s of the code, a new column lets all calls run: %s', ([before, after, canRun]) => {
+  const newer = releaseOf(`${TABLE}; ALTER TABLE guests ADD phone`, { wrapped: [ANY_PARAMETERS, 'args'] });
+  const added = new NewerArguments({ ...older, code: before }, { ...newer, code: after }, new SeenArguments(older));
+  expect(added.obstacleTo(callOf('wrapped', [{ phone: '555' }])) === undefined).toBe(canRun);
+});

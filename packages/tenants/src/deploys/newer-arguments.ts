@@ -49,6 +49,8 @@ export class NewerArguments {
     const columns = columnsOf(older);
     const added = addedColumns(columns, columnsOf(newer));
     this.#onlyChangesSchema = added.length === 0 && older.schema !== newer.schema;
+    // Equal code runs a call in the same way, whatever its migrations.
+    if (older.code !== undefined && older.code === newer.code) return;
     const own = new Map(older.functions.map((each) => [each.name, each]));
     for (const each of newer.functions) {
       const before = own.get(each.name);

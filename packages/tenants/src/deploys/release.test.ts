@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { type DeployRecord, firstDeployOf, withDeploy } from './deploy-record.js';
 import { type DeployedRelease, isNewer } from './release.js';
 
+const INDEX = { id: 'a', otherIds: [], name: '', reverts: [], schemaChanges: [], tables: [] } as never;
+
 /** Deploys releases with the same migrations. Each is an id, and the parameters of its one command. */
 function lastTwoOf(releases: [id: number, parameters: number][]): DeployedRelease[] {
   let record: DeployRecord | undefined;
@@ -27,6 +29,31 @@ test.for<[string, string, number]>([
   expect([isNewer(one!, other!), isNewer(other!, one!)]).toEqual([one!.id === newer, other!.id === newer]);
 });
 
+test('an upgrade of Flotilla makes no release newer, but the next change that only the new id shows does', () => {
+  let record: DeployRecord | undefined;
+  const start = (member: number, id: number, legacyId?: number): DeployedRelease => {
+    const release = { id, ...(legacyId && { legacyId }), schema: 1, migrations: [], functions: [] };
+    record = withDeploy(record, release, { member, members: [1, 2, 3] });
+    return { ...release, deploy: record.deploy, firstDeploy: firstDeployOf(record, release)!, reverted: [] };
+  };
+  const [old] = [1, 2, 3].map((member) => start(member, 9));
+  for (const upgraded of [start(1, 10, 9), start(2, 10, 9)]) {
+    expect(upgraded).toMatchObject({ deploy: 1, firstDeploy: 1 });
+    expect([isNewer(upgraded, old!), isNewer(old!, upgraded)]).toEqual([false, false]);
+  }
+  expect(isNewer(start(1, 11, 9), old!)).toBe(true);
+});
+
+test('a release with a further migration is newer, even while the team goes back to more arguments', () => {
+  const [before, after] = lastTwoOf([
+    [1, 2],
+    [2, 1],
+    [1, 2],
+  ]);
+  const more = { ...before!, migrations: [INDEX] };
+  expect([isNewer(more, after!), isNewer(after!, more)]).toEqual([true, false]);
+});
+
 test.for<[string, string[], boolean]>([
   ['nothing', [], false],
   ['a property', ['phone'], true],
@@ -35,9 +62,8 @@ test.for<[string, string[], boolean]>([
     [1, 1],
     [2, 1],
   ]);
-  const index = { id: 'a', otherIds: [], name: '', reverts: [], schemaChanges: [], tables: [] } as never;
   const [one, other] = [
-    { ...before!, migrations: [index] },
+    { ...before!, migrations: [INDEX] },
     { ...after!, functions: [{ name: 'add', parameters: 1, words }] },
   ];
   expect([isNewer(other, one), isNewer(one, other)]).toEqual([isAhead, !isAhead]);

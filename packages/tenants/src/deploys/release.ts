@@ -1,5 +1,5 @@
 // A release is the code that one member runs: its migrations, commands and queries.
-import { type Codec, flag, list, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, flag, list, struct, trailing, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { includesAll, type MigrationIdentity } from './migration-identity.js';
 
 /** The ids of releases begin here. A call carries one in the place of a typed machine's version, which is lower. */
@@ -33,8 +33,17 @@ export interface FunctionOutline {
 }
 
 export interface Release extends MigrationList {
-  /** A digest of the migrations, and of the text of the functions. */
+  /** A digest of the migrations, the code and the name. */
   readonly id: number;
+  /** The id that Flotilla 0.9 gives the same program. Only its own member knows it. */
+  readonly legacyId?: number;
+  /** The option `release`. Only its own member knows it. */
+  readonly name?: string | undefined;
+  /**
+   * Releases with the same number here have the same functions. It is a digest of the files of `module`, or else of the
+   * name. It is undefined without both, and members tell it to each other only from cluster level 10.
+   */
+  readonly code?: number | undefined;
   readonly functions: readonly FunctionOutline[];
 }
 
@@ -49,7 +58,7 @@ export interface DeployedRelease extends Release {
 }
 
 const texts = list(utf8());
-export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<DeployedRelease>({
+export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<Omit<DeployedRelease, 'legacyId' | 'name'>>({
   id: varint,
   deploy: varint,
   firstDeploy: varint,
@@ -69,25 +78,36 @@ export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<DeployedRelease>(
     }),
   ),
   functions: list(struct<FunctionOutline>({ name: utf8(), parameters: varint, words: texts })),
+  code: trailing(varint),
 });
 
 /**
- * More migrations make a release newer, also while it is being taken back: its calls need them, and older code can run
- * on them. So two releases never take a group from each other in turns.
+ * Calls go to the newer of two releases. Every member must rank them alike, also one of Flotilla 0.9, or two leaders
+ * would hand a group back and forth.
  */
 export function isNewer(one: DeployedRelease, other: DeployedRelease): boolean {
-  if (one.id === other.id) return false;
-  const hasAll = includesAll(one.migrations, other.migrations);
-  const isLater = one.firstDeploy > other.firstDeploy;
-  if (hasAll !== includesAll(other.migrations, one.migrations)) {
-    // A new release may take a migration back, and add to the code.
-    const [more, fewer] = hasAll ? [one, other] : [other, one];
-    return hasAll !== (hasAll !== isLater && hasMoreCode(fewer, more) && !hasMoreCode(more, fewer));
-  }
-  if (isLater === one.deploy > other.deploy) return isLater;
-  // The team is going back. The later code stays newer, unless it has only taken functions or arguments away.
-  const [later, earlier] = isLater ? [one, other] : [other, one];
-  return isLater !== (takesMore(earlier, later) && !takesMore(later, earlier));
+  return one.id !== other.id && newerOf(one, other) === one;
+}
+
+/** The first rule that applies decides. Undefined for one program under two versions of Flotilla. */
+function newerOf(one: DeployedRelease, other: DeployedRelease): DeployedRelease | undefined {
+  if (one.firstDeploy === other.firstDeploy) return undefined;
+  const [earlier, later] = one.firstDeploy < other.firstDeploy ? [one, other] : [other, one];
+  const addsMigrations = !includesAll(earlier.migrations, later.migrations);
+  const lacksMigrations = !includesAll(later.migrations, earlier.migrations);
+  // 1. The calls of a release with more migrations need them, and older code can run on them.
+  if (addsMigrations && !lacksMigrations) return later;
+  // 2. The same holds while a migration is taken back, unless the later release also adds to the code.
+  if (lacksMigrations && !addsMigrations) return onlyAdds(later, earlier, hasMoreCode) ? later : earlier;
+  // 3. A team that goes back to functions or arguments that it had removed gets them at once.
+  const isGoingBack = earlier.deploy > later.deploy;
+  if (isGoingBack && onlyAdds(earlier, later, takesMore)) return earlier;
+  // 4. Otherwise the release that was first deployed later is newer, also while the team goes back.
+  return later;
+}
+
+function onlyAdds(one: Release, other: Release, hasMore: (one: Release, other: Release) => boolean): boolean {
+  return hasMore(one, other) && !hasMore(other, one);
 }
 
 /** Whether a release has a function or an argument that another lacks. */

@@ -120,6 +120,10 @@ export const FeatureLevel = {
   partialSnapshots: 9,
   /** Named databases share a cluster with keys and machines, and a backup keeps their files as of its moment. */
   databases: 9,
+
+  // Level 10 is release 0.10.0.
+  /** A member tells the others a digest of its code, with the release of each database. */
+  codeDigests: 10,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

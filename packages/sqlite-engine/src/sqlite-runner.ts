@@ -17,6 +17,7 @@ import { ensureTemporaryFolder } from './files/temporary-folder.js';
 import { openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
 import { differsInOrder } from './running/empty-database.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
+import { checkTriggers } from './running/lost-triggers.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { connectionNameOf, type EngineSettings, TenantEngine } from './running/tenant-engine.js';
 import { ThreadPool } from './threads/thread-pool.js';
@@ -81,6 +82,7 @@ export class SqliteRunner implements TenantRunner {
       queries: Object.keys(queries),
       release: releaseOf(migrations.own, functions, this.#origin),
       differsInOrder: (order) => differsInOrder(migrations, order),
+      checkTriggers: (added) => checkTriggers(migrations, added),
     };
   }
 

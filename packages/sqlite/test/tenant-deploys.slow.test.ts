@@ -155,3 +155,60 @@ test('a file whose tool ran a later migration, but not an earlier one, gets only
   await member.copyFrom(at('source'), { key: 'a' });
   expect(await member.of('a').read('SELECT phone FROM notes, late')).toEqual([]);
 });
+
+test('a corrected migration is refused if even one small tenant would lack a column, and a further one passes', async () => {
+  const { members, start } = await tenantCluster(1, { onFailed: () => undefined });
+  for (const key of KEYS) await members[0]!.of(key, PATIENT).fill(20);
+  await add(await start(0, SECOND), 'small', ['a', '555']);
+  await (await start(0)).ready();
+  const email = 'ALTER TABLE notes ADD email';
+  const corrected = await start(0, { migrations: [FIRST, `-- flotilla: edited\n${PHONE}; ${email}`] });
+  await expect(corrected.ready()).rejects.toMatchObject({ ...REFUSED, details: { key: 'migrations' } });
+  const further = await start(0, { migrations: [FIRST, PHONE, email] });
+  expect(await further.of('small', PATIENT).read('SELECT phone, email FROM notes')).toEqual([
+    { phone: '555', email: null },
+  ]);
+});
+
+test('a new rebuild that loses a trigger is refused, but going back to a release that has run is not', async () => {
+  const first = [FIRST, 'CREATE TRIGGER noted AFTER INSERT ON notes BEGIN SELECT 1; END'];
+  const rebuilt = [...first, `DROP TABLE notes; ${FIRST}`];
+  const { members, start } = await tenantCluster(1, { migrations: rebuilt, onFailed: () => undefined });
+  await add(members[0]!, 'a', ['a']);
+  await (await start(0, { migrations: first })).ready();
+  const renamed = await start(0, { release: 'next' });
+  await expect(renamed.ready()).rejects.toMatchObject({ ...REFUSED, details: { key: 'migrations[2]' } });
+  await (await start(0)).ready();
+});
+
+test('an edited migration can be renamed only with the id of its earlier text', async () => {
+  const { start, at } = await tenantCluster(1, { migrations: [FIRST], onFailed: () => undefined });
+  const deploy = async (release: string, name: string, sql: string): Promise<Member> => {
+    mkdirSync(at(release));
+    writeFileSync(at(`${release}/1_first.sql`), FIRST);
+    writeFileSync(at(`${release}/${name}.sql`), sql);
+    const member = await start(0, { migrations: at(release) });
+    await member.ready();
+    return member;
+  };
+  await (await deploy('a', '2_note', "INSERT INTO notes (text) VALUES ('x')")).of('a', PATIENT).run('SELECT 1');
+  const edited = "-- flotilla: edited\nINSERT INTO notes (text) VALUES ('y')";
+  await deploy('b', '2_note', edited);
+  const refusal = await deploy('c', '3_note', edited).catch((error: Error) => error);
+  const [mark] = /-- flotilla: edited from \w+/.exec((refusal as Error).message)!;
+  expect(await (await deploy('d', '3_note', `${mark}\n${edited}`)).of('a', PATIENT).texts()).toEqual(['x']);
+});
+
+test('the option release tells members apart, and stopping the last new member refuses no call', async () => {
+  const wrapped = (db: Database, ...args: [unknown]) => NOTES.commands.add(db, ...args);
+  const commands = { ...NOTES.commands, add: wrapped };
+  const { members, start, reports } = await tenantCluster(3, { commands, release: 'v1' });
+  const renewed = await start(0, { release: 'v2' });
+  await renewed.ready();
+  const releases = (await reports()).map(({ release }) => release!);
+  expect(releases.map(({ name }) => name!).sort()).toEqual(['v1', 'v1', 'v2']);
+  expect(new Set(releases.map(({ id }) => id)).size).toBe(2);
+  const tenants = (await members[1]!.client()).machine<typeof NOTES>();
+  await renewed.stop();
+  expect(await Promise.all(KEYS.map((key) => tenants.of(key, PATIENT).add('a')))).toEqual(KEYS.map(() => 1));
+});

@@ -10,7 +10,7 @@ export { noteChecksums } from './files/received-file.js';
 export { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './erasure/full-text-calls.js';
 export { endedCall } from './leader/command-watch.js';
 export { RESERVE_BYTES } from './leader/free-space.js';
-export { RECURSION_MS } from './leader/runner.js';
+export { RECURSION_MS, SCHEMAS_DIFFER } from './leader/runner.js';
 export type {
   CallsOfRequest,
   LoadOrder,
@@ -28,8 +28,13 @@ export type { ClientSource } from './deploys/release-check.js';
 export type { DatabaseOptions } from './served-database.js';
 export { type KeptTenants, keepTenants, TENANT_HISTORY } from './tenant-groups.js';
 export { type DeployRecord, withDeploy } from './deploys/deploy-record.js';
-export { checkAgainst } from './deploys/deploy-rules.js';
-export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
+export { checkAgainst, checkRenames } from './deploys/deploy-rules.js';
+export {
+  compareHistory,
+  compareTenantHistory,
+  conflictText,
+  type MigrationIdentity,
+} from './deploys/migration-identity.js';
 export {
   type FunctionOutline,
   type MigrationList,

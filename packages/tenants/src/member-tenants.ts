@@ -46,6 +46,7 @@ export class MemberTenants {
   readonly first: FirstDatabase;
   readonly mending: Mending;
   readonly space: FreeSpace;
+  readonly proposer: ChangeProposer;
   readonly clientCopies: ClientCopies;
   readonly pages: PageSource;
   readonly followed: FollowedTenants;
@@ -67,11 +68,12 @@ export class MemberTenants {
       reportEvent(node, damageEvent(damage, failure)),
     ));
     const space = (this.space = new FreeSpace(member));
+    this.proposer = new ChangeProposer(member, space);
     const shared = {
       all: () => this.databases.values(),
       mending,
       space,
-      proposer: new ChangeProposer(member, space),
+      proposer: this.proposer,
       requests: new DatabaseRequests(node),
       work,
     };

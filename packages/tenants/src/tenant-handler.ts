@@ -22,7 +22,7 @@ import {
   type TenantQueue,
   type TenantWork,
 } from '@flotilla/machine/internal';
-import { keysInTenants, returned } from '@flotilla/machine-format/internal';
+import { keysInTenants, REMOVAL, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
   type Call,
@@ -43,6 +43,7 @@ import { refusalOf } from './leader/batches.js';
 import type { TenantAddress } from './leader/jobs.js';
 import { MemberTenants, type TenantOptions } from './member-tenants.js';
 import { NOT_AN_ORDER } from './orders/order-formats.js';
+import { removeRetiredTenant } from './orders/retired-tenants.js';
 import { READ_ROWS } from './orders/tenant-rows.js';
 import { checkProtectedKeys } from './protected-keys.js';
 import type { Replicas } from './replica/replicas.js';
@@ -101,6 +102,11 @@ export class TenantHandler implements CallHandler {
 
   call(request: CallRequest): void {
     const instance = addressOf(request.operation.key);
+    if (this.#removesRetiredTenant(request, instance)) {
+      const { member, proposer } = this.#tenants;
+      const removal = removeRetiredTenant(member, proposer, tenantAt(request, instance), request);
+      return void removal.then(request.answer, request.fail);
+    }
     const database = this.#databaseFor(request, instance);
     if (database === undefined) {
       if (this.#options.isOfTenantsAlone) this.#checkLevelForKeys();
@@ -124,6 +130,19 @@ export class TenantHandler implements CallHandler {
     const address = tenantAt(request, instance);
     if (batch.question === 'change') this.#tenants.followed.add(request, instance, batch);
     else database.requests.query(request, address, batch);
+  }
+
+  #removesRetiredTenant(request: CallRequest, { machine, stored }: InstanceAddress): boolean {
+    const { group, session, operation } = request;
+    if (this.#options.databases.has(machine) || this.#machines.next?.machines.names.includes(machine) !== false)
+      return false;
+    const { question, calls } = decodeAnyBatch(operation.body);
+    if (question !== undefined || calls[0]?.name !== REMOVAL.name) return false;
+    const head = request.store().latest(stored)?.value;
+    if (head !== undefined) return recordIn(head) !== undefined;
+    // An earlier attempt may have removed the last tenant of the group.
+    const isRepeat = session !== undefined && this.#replicas.knownResult(group, session) !== undefined;
+    return isRepeat || this.#replicas.find(group)?.directory.databases.includes(machine) === true;
   }
 
   /** A backup asks by the records that it has read, whichever databases this member knows. */

@@ -1,4 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { TenantWork } from '@flotilla/machine/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
@@ -31,6 +32,13 @@ export interface DatabaseMember extends TenantMember {
 
 export function groupOf(node: ClusterNode, key: string): number {
   return groupOfVshard(node.routing(), vshardOfKey(headOfTenant(key))) ?? 0;
+}
+
+/** Returns the term. @throws {FlotillaError} NotLeader */
+export function checkLeads(node: ClusterNode, group: number): number {
+  const { role, leader, term } = node.groupStatus(group);
+  if (role === 'leader') return term;
+  throw notLeader(group, leader === undefined ? undefined : { node: leader, address: undefined });
 }
 
 export function leads(node: ClusterNode, group: number): boolean {

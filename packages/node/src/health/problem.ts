@@ -47,6 +47,7 @@ export const SEVERITIES = {
   tenant_slow: 'warning',
   // A rolling deploy waits for `healthy`, and is what ends it.
   database_waiting: 'warning',
+  database_retired: 'warning',
   group_too_large: 'warning',
 } as const;
 

@@ -56,7 +56,20 @@ function totalsOf(all: readonly Reported[]): TenantTotals {
  * slow calls.
  */
 export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): readonly Problem[] {
-  return [...ofWholeCluster(reportedIn(reports)), ...ofDatabases(reports, nameOf)];
+  return [...ofWholeCluster(reportedIn(reports)), ...ofDatabases(reports, nameOf), ...ofRetired(reports)];
+}
+
+/** The databases that have tenants, and that no member runs. */
+function ofRetired(reports: readonly NodeReport[]): Problem[] {
+  // A member of release 0.8 reports no release.
+  const all = reports.map((report) => report['machines'] as MachinesReport | undefined);
+  if (all.some((machines) => machines?.tenants !== undefined && machines.databases === undefined)) return [];
+  return Object.entries(databaseTotals(reports)).flatMap(([name, { count, releases }]) => {
+    const message =
+      `no member that answers runs the database ${shown(name)}, which has ${tenants(count)}. ` +
+      'Deploy it again under that name, or remove its tenants with flotilla tenant remove';
+    return count > 0 && releases.length === 0 ? [problem('database_retired', message, {})] : [];
+  });
 }
 
 function ofWholeCluster(all: readonly Reported[]): Problem[] {

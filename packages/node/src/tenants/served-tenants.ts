@@ -26,11 +26,8 @@ import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 const FILES_MAX = 4;
 
 /** The tenants for the HTTP API. A copy changes while it is read, so it passes through a file in `scratch`. */
-export function servedDatabases(
-  client: FlotillaClient,
-  { scratch, databases }: MemberFiles,
-  logger: Logger,
-): ServedDatabases {
+export function servedDatabases(client: FlotillaClient, files: MemberFiles, logger: Logger): ServedDatabases {
+  const { scratch, databases } = files;
   const parts = callerPartsOf(client);
   const paths = new Set<string>();
   let count = 0;
@@ -81,7 +78,15 @@ export function servedDatabases(
       }
     },
   });
-  return { names: [...databases.keys()], tenantsOf, backup: () => backupBy(client, logger) };
+  return {
+    // The tenants of a retired database can still be listed, copied out and removed.
+    get names() {
+      const stored = files.kept?.replicas.all().flatMap(({ directory }) => directory.databases) ?? [];
+      return [...new Set([...databases.keys(), ...stored])];
+    },
+    tenantsOf,
+    backup: () => backupBy(client, logger),
+  };
 }
 
 function backupBy(client: FlotillaClient, logger: Logger): Promise<EventStream> {

@@ -29,7 +29,7 @@ export function releaseOf(
   const code = digestOf([signatures, known ?? all.map(({ text }) => syntaxOf(text))]);
   return {
     ...list,
-    id: RELEASE_IDS_FROM + digestOf([list.schema, code, name]),
+    id: RELEASE_IDS_FROM + digestOf([list.schema, list.migrations.map((each) => each.name), code, name]),
     legacyId: legacyIdOf(list.schema, all, module),
     name,
     code: known === undefined ? undefined : code,

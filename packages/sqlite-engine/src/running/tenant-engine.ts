@@ -16,6 +16,7 @@ import { loadFile, vacuumFile } from './loaded-file.js';
 import { OpenTenant } from './open-tenant.js';
 import { OpenTenants } from './open-tenants.js';
 import { BATCH, type Batch, runBatch } from './run-batch.js';
+import { migrateAndCompare } from './schema-comparison.js';
 import { SharedRuns } from './shared-runs.js';
 import { isFull } from './size-limit.js';
 import { outcomeWhenFull, type TenantFunctions } from './tenant-calls.js';
@@ -128,7 +129,8 @@ export class TenantEngine {
       tenant.limitGrowth(order.growthPagesMax);
       const begun = this.#runtime.now();
       tenant.checkBeforeRun(begun);
-      if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key), order);
+      if (order.deployed !== undefined) migrateAndCompare(tenant.connection, this.migrations, order, order.deployed);
+      else if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key), order);
       const { outcomes, recorded } = runBatch(tenant.connection, batch);
       const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.

@@ -2,6 +2,7 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import {
   compareHistory,
+  compareTenantHistory,
   conflictText,
   type MigrationIdentity,
   type MigrationList,
@@ -45,7 +46,7 @@ export class TenantMigrations {
    */
   run(connection: PlainConnection, subject: string, { given = this.own, reverted }: MigrationOrder = {}): void {
     connection.ownScript(CREATE_HISTORY);
-    const { pending, conflict } = compareHistory(this.#historyOf(connection), given.migrations, reverted);
+    const { pending, conflict } = compareTenantHistory(this.#historyOf(connection), given.migrations, reverted);
     const at = (index: number): MigrationScript => given.migrations[index] as MigrationScript;
     if (conflict !== undefined)
       throw invalidConfig(at(conflict.at).label, `for ${subject}, it ${conflictText(conflict.ran)}`);

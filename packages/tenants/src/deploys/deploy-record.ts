@@ -3,8 +3,16 @@
 import { compareHistory, type MigrationIdentity } from './migration-identity.js';
 import type { Release } from './release.js';
 
+/** The name of the database follows. Release 0.8 stores, copies and restores this key too, without reading it. */
+export const RECORD_PREFIX = 'deploys/';
 /** So many earlier releases are remembered. */
 const RELEASES_MAX = 32;
+
+/** A migration, as the record has it. */
+export interface RecordedMigration extends MigrationIdentity {
+  /** From release 0.10: the id and the name of each text that it had before an edit. Tenants may have run those. */
+  readonly earlier?: readonly (readonly [id: string, name: string])[];
+}
 
 /** It is stored as JSON. A later release may add fields. */
 export interface DeployRecord {
@@ -12,9 +20,9 @@ export interface DeployRecord {
   readonly deploy: number;
   readonly release: number;
   readonly schema: number;
-  readonly migrations: readonly MigrationIdentity[];
+  readonly migrations: readonly RecordedMigration[];
   /** The migrations of earlier deploys that it lacks, each with the index that it had in its list. */
-  readonly reverted: readonly (MigrationIdentity & { readonly position?: number })[];
+  readonly reverted: readonly (RecordedMigration & { readonly position?: number })[];
   /** The schemas of earlier releases that have all its migrations. */
   readonly covering: readonly number[];
   /** The last releases, each with the number of its first deploy. */
@@ -24,10 +32,31 @@ export interface DeployRecord {
 }
 
 /** Whether a release has a migration that the last deploy did not have, and that must therefore be tried. */
-export function hasNewMigrations(record: DeployRecord | undefined, { schema, migrations }: Release): boolean {
-  if (record === undefined) return true;
+export function hasNewMigrations(record: DeployRecord | undefined, release: Release): boolean {
+  return record === undefined || (release.schema !== record.schema && newMigrationsOf(record, release).length > 0);
+}
+
+/** The indexes of the migrations whose texts the last deploy did not have. */
+export function newMigrationsOf(record: DeployRecord, { migrations }: Release): number[] {
   const known = Map.groupBy(record.migrations, ({ id }) => id);
-  return schema !== record.schema && migrations.some(({ id }) => known.get(id)?.pop() === undefined);
+  return migrations.flatMap(({ id }, at) => (known.get(id)?.pop() === undefined ? [at] : []));
+}
+
+/** By the index of each migration of a release: what the record knows of it, unless it is new. */
+export function recordedMigrationsOf(
+  record: DeployRecord | undefined,
+  { migrations }: Release,
+): ReadonlyMap<number | undefined, RecordedMigration> {
+  const history = [...(record?.migrations ?? []), ...(record?.reverted ?? [])];
+  const { done, unknown } = compareHistory(history, migrations);
+  return new Map(history.filter((each) => !unknown.includes(each)).map((each, at) => [done[at], each]));
+}
+
+function withEarlierTexts(identity: MigrationIdentity, before: RecordedMigration | undefined): RecordedMigration {
+  const isEdit = before !== undefined && before.id !== identity.id;
+  const texts = [...(before?.earlier ?? []), ...(isEdit ? [[before.id, before.name] as const] : [])];
+  const earlier = texts.filter(([id]) => id !== identity.id);
+  return earlier.length === 0 ? identity : { ...identity, earlier };
 }
 
 /** The number of a release's first deploy, if the record still has it. */
@@ -66,11 +95,14 @@ export function withDeploy(
       ? []
       : [...record.covering, ...(isSame ? [] : [record.schema])];
   const others = Object.entries(record?.members ?? {}).filter(([id]) => members.includes(Number(id)));
+  const recorded = recordedMigrationsOf(record, release);
   return {
     deploy,
     release: release.id,
     schema: release.schema,
-    migrations: release.migrations.map(({ label: _label, text: _text, ...identity }) => identity),
+    migrations: release.migrations.map(({ label: _label, text: _text, ...identity }, at) =>
+      withEarlierTexts(identity, recorded.get(at)),
+    ),
     reverted: compareHistory(earlier, release.migrations).unknown,
     covering: covering.slice(-RELEASES_MAX),
     firstDeploys: [

@@ -1,9 +1,13 @@
 // Which changes of the migrations one deploy may make. Each tenant has run another part of the earlier releases, so a
 // change is refused if any such part would end with a skipped or doubled migration, or with another schema.
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { DeployRecord } from './deploy-record.js';
+import { type DeployRecord, recordedMigrationsOf } from './deploy-record.js';
 import { compareHistory, conflictText, type MigrationIdentity } from './migration-identity.js';
 import type { MigrationScript, Release } from './release.js';
+
+/** Ends the errors that a developer meets by editing a migration, or by switching branches. */
+export const ADVICE_FOR_DEVELOPERS =
+  'On your own computer, where the data is only for development, you can instead stop the member and delete its data folder';
 
 /**
  * Compares a release with the last deploy. One deploy may add or edit migrations, or take some back, but not both: that
@@ -26,9 +30,9 @@ export function checkAgainst(
   const edit = done.map(at).find((each) => isMarked(each) && !history.some(({ id }) => id === each.id));
   const [first] = pending.map(at);
   if (missing.length > (edit === undefined ? 1 : 0) && (edit ?? first) !== undefined)
-    throw invalidConfig((edit ?? (first as MigrationScript)).label, squashText(missing));
-  if (conflict !== undefined) throw invalidConfig(at(conflict.at).label, conflictText(conflict.ran));
-  if (first !== undefined && missing[0] !== undefined) throw invalidConfig(first.label, conflictText(missing[0]));
+    throw conflictOf(edit ?? (first as MigrationScript), squashText(missing));
+  if (conflict !== undefined) throw conflictOf(at(conflict.at), conflictText(conflict.ran));
+  if (first !== undefined && missing[0] !== undefined) throw conflictOf(first, conflictText(missing[0]));
   const leftBehind = unknown.filter(({ id }) => !declared.has(id) && reverted.includes(id));
   for (const each of pending.map(at)) checkBesideReverted(each, leftBehind);
   for (const index of compareHistory(record.migrations, migrations).pending)
@@ -38,10 +42,36 @@ export function checkAgainst(
     live.some((index) => index > (pending[0] ?? Infinity)) &&
     differsInOrder([...done.toSorted((a, b) => a - b), ...pending])
   )
-    throw invalidConfig(
-      (first as MigrationScript).label,
+    throw conflictOf(
+      first as MigrationScript,
       'stands before a migration that has run already, so old tenants would run them in another order than new ones, and get another schema. Move it to the end',
     );
+}
+
+/**
+ * A tenant that has run an earlier text of a migration knows it by its name, unless a mark has the id of that text.
+ * Under another name, the migration would run there again.
+ *
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function checkRenames(record: DeployRecord, release: Release): void {
+  const recorded = recordedMigrationsOf(record, release);
+  for (const [at, migration] of release.migrations.entries()) {
+    const before = recorded.get(at);
+    if (before === undefined || before.name === migration.name) continue;
+    const unnamed = (before.earlier ?? []).filter(
+      ([id, name]) => name !== migration.name && !migration.otherIds.includes(id),
+    );
+    if (unnamed.length === 0) continue;
+    const reason =
+      'was edited earlier, and now has another name, so it would run again for the tenants that have run its earlier ' +
+      `text. Give it the line "-- flotilla: edited from ${unnamed.map(([id]) => id).join(' ')}"`;
+    throw conflictOf(migration, reason);
+  }
+}
+
+function conflictOf({ label }: MigrationScript, reason: string): Error {
+  return invalidConfig(label, `${reason}. ${ADVICE_FOR_DEVELOPERS}`);
 }
 
 function isMarked({ hasBareMark, text }: MigrationScript): boolean {
@@ -63,11 +93,11 @@ function checkBesideReverted(migration: MigrationScript, reverted: readonly Migr
       const reason =
         `repeats a change (${change}) of the migration ${nameOf(ran)}, which was taken back, and would fail for the tenants that have run it. ` +
         `Bring that one back as it was, and add the rest after it. If yours copes with both kinds of tenants, give it the line "-- flotilla: reverted ${ran.id}"`;
-      throw invalidConfig(migration.label, reason);
+      throw conflictOf(migration, reason);
     }
     // The mark has found no earlier text, so the migration would also run where that one has.
     if (migration.hasBareMark && ran.tables.some((table) => migration.tables.includes(table)))
-      throw invalidConfig(migration.label, conflictText(ran));
+      throw conflictOf(migration, conflictText(ran));
   }
 }
 

@@ -5,11 +5,13 @@
 export class JointVerdict {
   /** The first one. */
   refusal: Error | undefined;
+  readonly databases: readonly string[];
   readonly #waiting: Set<string>;
   readonly #verdict = Promise.withResolvers<void>();
 
   constructor(databases: Iterable<string>) {
-    this.#waiting = new Set(databases);
+    this.databases = [...databases];
+    this.#waiting = new Set(this.databases);
     // A member with one database has nobody who waits.
     this.#verdict.promise.catch(() => undefined);
   }

@@ -44,6 +44,7 @@ export function compareHistory(
   history: readonly MigrationIdentity[],
   list: readonly MigrationIdentity[],
   reverted: readonly string[] = [],
+  judge: typeof verdictOn = verdictOn,
 ): Comparison {
   const pairs = new Pairs(history, list);
   pairs.pairByText();
@@ -52,7 +53,7 @@ export function compareHistory(
     const ran = history[row] as MigrationIdentity;
     if (declared.has(ran.id)) return 'other';
     const context = { isInItsPlace: pairs.isInPlace(row, at), wasReverted: reverted.includes(ran.id) };
-    return verdictOn(ran, list[at] as MigrationIdentity, context);
+    return judge(ran, list[at] as MigrationIdentity, context);
   };
   for (const at of pairs.pending()) {
     const row = pairs.unknown().find((each) => verdictOf(each, at) === 'edit');
@@ -67,6 +68,29 @@ export function compareHistory(
   return { pending, done: pairs.done(), unknown: unknown.map((row) => history[row] as MigrationIdentity), conflict };
 }
 
+/**
+ * The same for the history of a tenant. Flotilla 0.9 let a team rename a migration that was marked as edited, and did
+ * not note its earlier text. So a marked migration may be an edit of a row whose name no migration has any more.
+ */
+export function compareTenantHistory(
+  history: readonly MigrationIdentity[],
+  list: readonly MigrationIdentity[],
+  reverted: readonly string[] = [],
+): Comparison {
+  return compareHistory(history, list, reverted, (ran, migration, context) => {
+    const mayBeRenamed =
+      (migration.hasBareMark || ran.hasBareMark) &&
+      !context.wasReverted &&
+      ran.name !== '' &&
+      !list.some(({ name }) => name === ran.name) &&
+      (ran.tables.some((table) => migration.tables.includes(table)) ||
+        ran.schemaChanges.some((change) => migration.schemaChanges.includes(change)));
+    const verdict = verdictOn(ran, migration, context);
+    if (verdict !== 'other' || !mayBeRenamed) return verdict;
+    return context.isInItsPlace ? 'edit' : 'unclear';
+  });
+}
+
 /** Whether a database with the first migrations needs none of the others. */
 export function includesAll(migrations: readonly MigrationIdentity[], others: readonly MigrationIdentity[]): boolean {
   const declared = new Set(migrations.flatMap(({ reverts }) => reverts));
@@ -79,7 +103,7 @@ export function conflictText({ id, name, schemaChanges, tables }: MigrationIdent
   const ran = `the migration ${name || id}${change === undefined ? '' : ` (${change})`}`;
   return (
     `has not run, but ${ran} has, which this release lacks or has edited. Put that one back as it was, and add yours ` +
-    `after it. Or, if yours is an edit that must not run where the other has, give it the line ` +
+    `after it. Or, if yours is an edit that gives the same schema, and must not run where the other has, give it the line ` +
     `"-- flotilla: edited from ${id}". If it is a new one that must run everywhere, give it the line "-- flotilla: reverted ${id}"`
   );
 }

@@ -1,5 +1,5 @@
 // A migration that works on an empty database may fail on any that has a row. So a member tries new ones on copies of
-// a few tenants, before it is ready.
+// a few tenants, before it is ready. Each copy must also end with the schema of a new tenant.
 import type { FlotillaClient } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
@@ -9,11 +9,13 @@ import { withDeadline } from '@flotilla/runtime';
 import { ReceivedFile } from '../files/received-file.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { recordIn, tenantOfStoredKey } from '../format/tenant-record.js';
+import { SCHEMAS_DIFFER } from '../leader/runner.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
 import type { DatabaseMember } from '../tenant-member.js';
+import { ADVICE_FOR_DEVELOPERS } from './deploy-rules.js';
 
-/** So many tenants are tried, chosen among so many. */
-const SAMPLE = { size: 5, among: 10_000 };
+/** So many tenants are tried, and at most so many more for their schemas. They are chosen among so many. */
+const SAMPLE = { size: 5, forSchemas: 10, among: 10_000 };
 /** Tenants above 32 MiB are tried only if there are no others, and those above 1 GiB never. */
 const PAGES_MAX = { usual: 8_192, most: 262_144 };
 /** The trial ends after this time, with the results that it has (ms). */
@@ -32,6 +34,8 @@ const NO_CALLS = {
 export interface ListedTenant {
   readonly key: string;
   readonly pages: number;
+  /** See `TenantRecord`. */
+  readonly schema: number;
 }
 
 /** The first tenants of a database. */
@@ -42,7 +46,8 @@ export async function someTenants(
   const tenants: ListedTenant[] = [];
   for await (const pair of client.scan({ prefix: instancesPrefix(database) }, { signal })) {
     const [key, record] = [tenantOfStoredKey(keyspacePrefix(0) + toOneByteString(pair.key)), recordIn(pair.value)];
-    if (key !== undefined && record !== undefined && tenants.push({ key, pages: record.pages }) === SAMPLE.among) break;
+    if (key === undefined || record === undefined) continue;
+    if (tenants.push({ key, pages: record.pages, schema: record.schema }) === SAMPLE.among) break;
   }
   return tenants;
 }
@@ -59,6 +64,17 @@ export function sampleOf(tenants: readonly ListedTenant[]): ListedTenant[] {
   return Array.from({ length: SAMPLE.size }, (_, at) => larger[Math.round(at * step)] as ListedTenant);
 }
 
+/**
+ * Perhaps only a few tenants have met a release that was taken back. So this gives the smallest tenant for each list of
+ * migrations that no tenant of the sample has got last.
+ */
+export function withOtherSchemas(tenants: readonly ListedTenant[], sample: readonly ListedTenant[]): ListedTenant[] {
+  const seen = new Set(sample.map(({ schema }) => schema));
+  const smallestFirst = tenants.filter(({ pages }) => pages <= PAGES_MAX.most).sort((a, b) => a.pages - b.pages);
+  const others = smallestFirst.filter(({ schema }) => !seen.has(schema) && seen.add(schema));
+  return others.slice(0, SAMPLE.forSchemas);
+}
+
 /** What a trial needs. */
 export interface Trial {
   readonly member: DatabaseMember;
@@ -67,33 +83,40 @@ export interface Trial {
   readonly scratch: string;
   /** See `RunOrder`. */
   readonly reverted: readonly string[];
+  readonly deployed: readonly string[] | undefined;
 }
 
 /**
- * Rejects with InvalidConfig if the migrations fail for most of the sample. A tenant that cannot be copied does not
- * count. But if none could, it rejects with that error, so that the trial is repeated.
+ * Rejects with InvalidConfig if the migrations fail for most of a sample, or leave any tenant with another schema. A
+ * tenant that cannot be copied does not count. But if none could, it rejects with that error, so that the trial is
+ * repeated.
  */
-export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[]): Promise<void> {
+export async function tryMigrations(trial: Trial, tenants: readonly ListedTenant[]): Promise<void> {
+  const sample = sampleOf(tenants);
+  const others = trial.deployed === undefined ? [] : withOtherSchemas(tenants, sample);
   const { runtime, signal } = trial.member;
   const failures: FlotillaError<'InvalidConfig'>[] = [];
   const until = runtime.now() + TRIAL_MS;
   const tooLong = new Error('the trial takes too long');
   let [passed, passing]: [number, Error | undefined] = [0, undefined];
-  for (const { key } of sample) {
+  for (const tenant of [...sample, ...others]) {
+    const counts = sample.includes(tenant);
     let hasBegun = false;
     const ms = Math.max(1, until - runtime.now());
     try {
       await withDeadline(runtime, { ms, signal, expired: () => tooLong }, (ended) =>
-        tryOn(trial, key, ended, () => (hasBegun = true)),
+        tryOn(trial, tenant.key, ended, () => (hasBegun = true)),
       );
-      passed++;
+      if (counts) passed++;
     } catch (error) {
       // One that takes long has not failed at once, as a mistake does. But its group may also be away.
       if (error === tooLong) {
-        if (hasBegun) passed++;
+        if (hasBegun && counts) passed++;
         else passing = tooLong;
         break;
       }
+      if (isFlotillaError(error, 'InvalidConfig') && error.details.key === SCHEMAS_DIFFER) throw twoSchemas(error);
+      if (!counts) continue;
       if (isFlotillaError(error, 'InvalidConfig')) failures.push(error);
       else if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFull'))
         passing = error as Error;
@@ -106,8 +129,16 @@ export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[
   throw invalidConfig(first.details.key, `${first.details.reason}. ${tried}`, { cause: first });
 }
 
+function twoSchemas(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
+  const reason =
+    `old tenants would end with another schema than new ones: ${cause.details.reason}. A migration does not run again ` +
+    'where its earlier text has run, and going back undoes none. Put each migration that has run back as it was, and ' +
+    `make your change in a new one after them. ${ADVICE_FOR_DEVELOPERS}`;
+  return invalidConfig('migrations', reason, { cause });
+}
+
 async function tryOn(
-  { member, client, scratch, reverted }: Trial,
+  { member, client, scratch, reverted, deployed }: Trial,
   key: string,
   signal: AbortSignal,
   begun: () => void,
@@ -124,7 +155,7 @@ async function tryOn(
       if (step.record === undefined) continue;
       file.end(step.record.pages);
       const growthPagesMax = Math.floor(((await disk.freeBytes()) ?? Infinity) / 3 / PAGE_BYTES);
-      const order = { ...NO_CALLS, key, paths, record: step.record, growthPagesMax, reverted };
+      const order = { ...NO_CALLS, key, paths, record: step.record, growthPagesMax, reverted, deployed };
       (await runner.run(order))[Symbol.dispose]();
     }
   } finally {

@@ -8,14 +8,13 @@ import { backoffMs } from '@flotilla/runtime/internal';
 import { nameOfMachine } from '../format/tenant-errors.js';
 import { recordIn } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import { type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
-import { checkAgainst } from './deploy-rules.js';
+import { type DeployRecord, hasNewMigrations, newMigrationsOf, RECORD_PREFIX, withDeploy } from './deploy-record.js';
+import { checkAgainst, checkRenames } from './deploy-rules.js';
 import type { JointVerdict } from './joint-verdict.js';
-import { sampleOf, someTenants, tryMigrations } from './migration-trial.js';
+import { someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
+import { checkNotRenamed } from './renamed-database.js';
 
-/** The name of the database follows. Release 0.8 stores, copies and restores this key too, without reading it. */
-const RECORD_PREFIX = 'deploys/';
 /** The pauses between the attempts of a check, while the cluster does not answer (ms). */
 const PAUSES = { firstMs: 20, maxMs: 1_000 };
 /** The time for one read of the record (ms). */
@@ -80,7 +79,9 @@ export class ReleaseCheck {
     let record = stored?.json<DeployRecord>();
     // A restart is not a deploy, even if other members have a later release by now.
     if (record?.members[node.nodeId]?.release !== release.id) {
-      if (record === undefined) await this.#checkName(client);
+      if (record === undefined)
+        await Promise.all([this.#checkName(client), checkNotRenamed(client, this.#member, release, joint.databases)]);
+      else if (isNewDeploy(record, release)) checkRenames(record, release);
       if (hasNewMigrations(record, release)) await this.#examine(client, record);
       await joint.pass(database);
       const members =
@@ -111,19 +112,30 @@ export class ReleaseCheck {
     }
   }
 
-  /** Without tenants, no migration has run, and any list will do. */
+  /** Without tenants, no migration has run, so none can conflict. */
   async #examine(client: FlotillaClient, record: DeployRecord | undefined): Promise<void> {
     const [member, release] = [this.#member, this.#release];
+    const isNew = record !== undefined && isNewDeploy(record, release);
     const tenants = await someTenants(client, member);
-    if (tenants.length === 0) return;
-    if (record !== undefined)
+    if (record !== undefined && tenants.length > 0)
       checkAgainst(record, release, (order) => member.runner.code.differsInOrder?.(order) === true);
+    if (isNew) member.runner.code.checkTriggers?.(newMigrationsOf(record, release));
+    if (tenants.length === 0) return;
     if (this.#hasPassedTrial) return;
     this.state = { kind: 'trying' };
     const reverted = record?.reverted.map(({ id }) => id) ?? [];
-    await tryMigrations({ member, client, scratch: this.#scratch, reverted }, sampleOf(tenants));
+    const deployed = isNew ? record.migrations.map(({ id }) => id) : undefined;
+    await tryMigrations({ member, client, scratch: this.#scratch, reverted, deployed }, tenants);
     this.#hasPassedTrial = true;
   }
+}
+
+/**
+ * The checks of schemas, triggers and renames are only for a release that the cluster has never run. They must stop
+ * neither a team that goes back, nor one that upgrades Flotilla.
+ */
+function isNewDeploy(record: DeployRecord, release: Release): boolean {
+  return !record.firstDeploys.some(([id]) => id === release.id || id === release.legacyId);
 }
 
 function refusal(cause: FlotillaError<'InvalidConfig'>, database: string): FlotillaError {

@@ -13,7 +13,15 @@ export interface TenantCode {
   readonly release: Release;
   /** Whether its migrations fail, or give another schema, if they run in this order. */
   readonly differsInOrder?: (order: readonly number[]) => boolean;
+  /**
+   * @param added The indexes of the new migrations, in ascending order
+   * @throws {FlotillaError} InvalidConfig if one of them rebuilds a table, and thereby loses its triggers
+   */
+  readonly checkTriggers?: (added: readonly number[]) => void;
 }
+
+/** The key of an InvalidConfig from a trial: the migrations have run, but a new tenant would have another schema. */
+export const SCHEMAS_DIFFER = 'schema';
 
 /** Which migrations a run gives a database. */
 export interface MigrationOrder {
@@ -60,6 +68,11 @@ export interface RunOrder extends MigrationOrder {
   readonly notesCallerReaders?: boolean | undefined;
   /** Whether it may lack migrations, which then run first. */
   readonly mustMigrate: boolean;
+  /**
+   * For a trial: the ids of the migrations of the last deploy. With them, the run rejects with `SCHEMAS_DIFFER` unless
+   * the tenant ends with the schema of a new one.
+   */
+  readonly deployed?: readonly string[] | undefined;
   /** The version that the tenant gets with this run's change. */
   readonly version: number;
   readonly limit: SizeLimit;

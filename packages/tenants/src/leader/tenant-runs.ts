@@ -2,7 +2,6 @@ import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
-import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { OrderFacts, TenantWork } from '@flotilla/machine/internal';
 import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
@@ -15,7 +14,7 @@ import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import type { DatabaseMember } from '../tenant-member.js';
+import { checkLeads, type DatabaseMember } from '../tenant-member.js';
 import type { ChangeProposer, Payload } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
 import { FileChecks } from './file-checks.js';
@@ -127,9 +126,7 @@ export class TenantRuns {
 
   /** Returns the term. @throws {FlotillaError} NotLeader */
   checkLeads(group: number): number {
-    const { role, leader, term } = this.#member.node.groupStatus(group);
-    if (role === 'leader') return term;
-    throw notLeader(group, leader === undefined ? undefined : { node: leader, address: undefined });
+    return checkLeads(this.#member.node, group);
   }
 
   mustMigrate({ record, wanted }: Pick<PreparedTenant, 'record' | 'wanted'>): boolean {

@@ -3,7 +3,7 @@ import { tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import type { Grant, SubjectLimits } from '@flotilla/protocol';
 import { DEFAULT_SUBJECT_LIMITS, type VerifiedToken } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type ClientOptions, FlotillaClient } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';
 
@@ -239,6 +239,7 @@ test('attempts that are turned away before they start use up no rate', () =>
   withTokens(async (world) => {
     const db = await world.connect(world.sign('ada', ALL, 600_000, { writesPerSecond: 1 }));
     // The cluster has not reached level 3 yet.
+    for (const { node } of world.cluster.all) vi.spyOn(node, 'mayUse').mockReturnValue(false);
     await expect(db.add('n', 1, { timeoutMs: 100 })).rejects.toThrow('the last attempt: NotReady');
   }));
 
@@ -294,6 +295,8 @@ test('a write that the cluster turns away costs no bytes', () =>
     for (const { groups } of world.cluster.all) groups.quota.limit([{ quota: 'memory', limit: 1 }]);
     await expect(db.put('k', '')).rejects.toThrow('QuotaExceeded');
     for (const { groups } of world.cluster.all) groups.quota.limit([]);
+    // The servers tell each other that they have memory again.
+    await world.pass(2_000);
     await db.put('k', '');
     await expect(db.put('k', '')).rejects.toThrow('writeBytesPerHour');
   }));

@@ -110,6 +110,18 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
   const hasThreeVoters = (tab: Tab): Promise<boolean> =>
     becomes(tab, `[0, 1].every((group) => member.node.groupStatus(group).confState.voters.length === 3)`);
 
+  test('a caller may overwrite an argument while its call waits', async () => {
+    const tab = await open(
+      `replicate({ machine: drafts, name: 'reused' }).then((each) => void (globalThis.member = each))`,
+    );
+    const first = await tab.evaluate(`(async () => {
+      const draft = Uint8Array.of(7);
+      await Promise.all([member.of('a').save(draft), draft.fill(0)]);
+      for await (const state of member.follow('a')) return state.draft[0];
+    })()`);
+    expect(first).toBe(7);
+  });
+
   test('five tabs share three replicas, and each call is applied once while four of them close', async () => {
     const tabs: Tab[] = [];
     for (let at = 0; at < 5; at++) tabs.push(await open(`join('five')`));

@@ -91,7 +91,7 @@ export {
   withoutHalfPairs,
 } from './values/storable.js';
 export { asUser, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
-export { decodeValue, encodeChecked, encodeValue } from './values/value-codec.js';
+export { decodeValue, encodeChecked, encodeForMember, encodeValue } from './values/value-codec.js';
 export { type Fields, isContainer, isObject, kindOf, setField } from './values/value-kind.js';
 export { isLarge, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';
 export {

@@ -11,7 +11,7 @@ export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
 export { runContext } from './instance/run-context.js';
-export { isEqual } from '@flotilla/machine-format/internal';
+export { decodeValue, encodeForMember, isEqual } from '@flotilla/machine-format/internal';
 export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing.js';
 export { failureOf } from './instance/failure.js';
 export { type PendingWork, pendingWorkIn } from './replica/pending-work.js';

@@ -23,11 +23,11 @@ export class FaultyCluster {
   #actions = 0;
   #writing = false;
 
-  constructor(nodes: number, config: Partial<ClusterNodeConfig> = {}) {
-    this.world = new VirtualWorld({ seed: 'faults' });
+  constructor(nodes: number, config: Partial<ClusterNodeConfig> = {}, seed = 'faults') {
+    this.world = new VirtualWorld({ seed });
     this.cluster = new SimulatedCluster({
       world: this.world,
-      seed: 'faults',
+      seed,
       nodes,
       config: { numGroups: 1, ...config },
       segmentBytes: 8_192,

@@ -16,7 +16,7 @@ import type {
   StateOf,
   WorkItem,
 } from '@flotilla/machine';
-import { instancesOf, isEqual } from '@flotilla/machine/internal';
+import { decodeValue, encodeForMember, instancesOf, isEqual } from '@flotilla/machine/internal';
 import type { Service } from './tab-connection.js';
 import type { TabHost } from './tab-host.js';
 
@@ -48,7 +48,9 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     const [key, options] = given;
     const methods = Object.keys(this.#current().instances.of(...given)).map((name) => {
       const isCommand = Object.hasOwn(this.#machine.commands, name);
-      const method = (...args: unknown[]): Promise<unknown> => {
+      const method = async (...passed: unknown[]): Promise<unknown> => {
+        // The call may wait for a leading tab, or be repeated, and its caller may change the arguments meanwhile.
+        const args = decodeValue(encodeForMember(passed, 'arguments')) as unknown[];
         const call: Call<M, unknown> = async (instances, signal) =>
           (instances.of(key, { ...options, signal }) as Methods)[name]?.(...args);
         return isCommand ? this.#write(call, options?.signal) : this.read(call, options?.signal);

@@ -94,6 +94,7 @@ const dearOrRare = (state: Order) => (state.tags.includes('rare') ? 0 : dear(sta
 test('a difference in one instance of many is found in the background, and the old members keep their index', () =>
   withCluster(orderWith({ by: dear }), async ({ cluster, lead, wait }) => {
     await placeMany(cluster);
+    await cluster.machine().find('by').count();
     const changed = await cluster.restart('n1', { machine: orderWith({ by: dearOrRare }) });
     const live = changed.find('by').follow();
     const unsubscribe = live.subscribe(() => undefined);

@@ -1,4 +1,4 @@
-import { badArgument } from '@flotilla/errors/internal';
+import { badArgument, isBytes } from '@flotilla/errors/internal';
 import type { AdminClient } from '../admin/admin-api.js';
 import type { KeyValueClient } from '../client-api.js';
 import { compact } from '../data/compaction.js';
@@ -324,8 +324,9 @@ export class ScopedClient implements KeyValueClient {
    * @example
    * for await (const name of db.lockNames({ prefix: 'job/' })) console.log(name, await db.contenders(name));
    */
-  async *lockNames(options: LockNamesOptions = {}): AsyncGenerator<string, void, undefined> {
-    for await (const name of readLockNames(this, options)) yield losslessText(name);
+  lockNames(options: LockNamesOptions = {}): AsyncGenerator<string, void, undefined> {
+    const own = isBytes(options?.prefix) ? { ...options, prefix: new Uint8Array(options.prefix) } : options;
+    return textsOf(readLockNames(this, own));
   }
 
   /** Writes a key that exists as long as this client is alive and connected, such as the address of a service. */
@@ -392,4 +393,8 @@ function rejecting<T>(call: () => Promise<T>): Promise<T> {
   } catch (error) {
     return Promise.reject(error);
   }
+}
+
+async function* textsOf(names: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
+  for await (const name of names) yield losslessText(name);
 }

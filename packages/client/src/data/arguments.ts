@@ -40,6 +40,11 @@ export function copiedBytesOf(value: BytesLike, argument: string): Uint8Array {
   return bytes === value ? new Uint8Array(bytes) : bytes;
 }
 
+/** Copies an argument if it is bytes, for a call that reads and checks it later. */
+export function copyIfBytes<T>(value: T): T | Uint8Array {
+  return isBytes(value) ? new Uint8Array(value) : value;
+}
+
 /** A number as the store reads it: decimal text. @throws {FlotillaError} InvalidArgument */
 export function decimalOf(value: number | bigint, argument: string): Uint8Array {
   if (typeof value !== 'bigint' && !Number.isFinite(value)) {

@@ -1,8 +1,8 @@
 import { badArgument } from '@flotilla/errors/internal';
 import type { KeyValueClient } from '../client-api.js';
-import { type BytesLike, bytesOf, losslessText } from './arguments.js';
+import { type BytesLike, bytesOf, copyIfBytes, losslessText } from './arguments.js';
 import { accepted, checkDigitsKept, checkSchema, decodeJson, encodeJson } from './json-values.js';
-import type { KeySelector } from './key-selector.js';
+import { copiedSelector, type KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
 import type { DeleteOptions, GetOptions, PutOptions, ScanOptions } from './requests.js';
 import type { DeleteResult, PutResult } from './results.js';
@@ -61,14 +61,29 @@ export function jsonView<T, Input>(
     const text = encodeJson(bytesOf(key, 'key'), value, schema !== undefined);
     return schema === undefined ? text : validatedText(key, text, schema);
   };
+  async function* entriesOf(
+    selector: KeySelector,
+    options?: ScanOptions,
+  ): AsyncGenerator<JsonEntry<T>, void, undefined> {
+    const pairs = store.scan(selector, withValues(options));
+    const reservedKindOf = unnamedReservedKeys(keyspace ?? options?.keyspace ?? 0, selector);
+    for await (const pair of pairs) {
+      if (reservedKindOf(pair.key) !== undefined) continue;
+      yield { key: losslessText(pair.key), value: await read(pair), pair };
+    }
+  }
   return {
-    put: async (key, value, options) => store.put(key, await encode(key, value), options),
+    async put(given, value, options) {
+      const key = copyIfBytes(given);
+      return store.put(key, await encode(key, value), options);
+    },
     delete: (selector, options) => store.delete(selector, options),
     async get(key, options) {
       const pair = await store.get(key, withValues(options));
       return pair && read(pair);
     },
-    async update(key: BytesLike, change: Change<T, Input>, options?: UpdateOptions) {
+    async update(given: BytesLike, change: Change<T, Input>, options?: UpdateOptions) {
+      const key = copyIfBytes(given);
       if (typeof change !== 'function') throw badArgument('change', 'be a function', change);
       const changeText: Change = async (pair) => {
         const present = pair && read(pair);
@@ -83,14 +98,7 @@ export function jsonView<T, Input>(
       // The key is missing only if `change` may return undefined, and then the type says so.
       return (stored && (await read(stored))) as T;
     },
-    async *scan(selector, options) {
-      const pairs = store.scan(selector, withValues(options));
-      const reservedKindOf = unnamedReservedKeys(keyspace ?? options?.keyspace ?? 0, selector);
-      for await (const pair of pairs) {
-        if (reservedKindOf(pair.key) !== undefined) continue;
-        yield { key: losslessText(pair.key), value: await read(pair), pair };
-      }
-    },
+    scan: (selector, options) => entriesOf(copiedSelector(selector), options),
   };
 }
 

@@ -1,7 +1,7 @@
 import { badArgument, checkUnknownOptions, isBytes, record } from '@flotilla/errors/internal';
 import { ALL_KEYS, type KeyRange } from '@flotilla/protocol';
 import { prefixRange, RANGE_END_OPEN } from '@flotilla/protocol/internal';
-import { type BytesLike, copiedBytesOf } from './arguments.js';
+import { type BytesLike, copiedBytesOf, copyIfBytes } from './arguments.js';
 import { KeyValuePair } from './key-value-pair.js';
 import { SELECTORS } from './option-rules.js';
 
@@ -11,6 +11,13 @@ export type KeySelector =
   | { readonly key: BytesLike; readonly end?: BytesLike }
   | { readonly prefix: BytesLike }
   | { readonly from: BytesLike };
+
+/** Copies the bytes of a selector, for a call that reads and checks it later. */
+export function copiedSelector(selector: KeySelector): KeySelector {
+  if (selector instanceof KeyValuePair) return copyIfBytes(selector.key);
+  if (typeof selector !== 'object' || selector === null || isBytes(selector)) return copyIfBytes(selector);
+  return Object.fromEntries(Object.entries(selector).map(([name, part]) => [name, copyIfBytes(part)])) as KeySelector;
+}
 
 /** The range that a selector means. @throws {FlotillaError} InvalidArgument */
 export function rangeOf(selector: KeySelector): KeyRange {

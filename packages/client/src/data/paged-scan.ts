@@ -104,7 +104,9 @@ export class PagedScan {
         }
         if (best === undefined) return;
         best.page.taken++;
-        last = best.head;
+        // The next page begins behind this key, and the caller may overwrite the pair.
+        const endsPage = best.page.taken === best.page.page.kvs.length;
+        last = endsPage ? { ...best.head, key: new Uint8Array(best.head.key) } : best.head;
         yield this.#pairOf(best.head, best.page);
       }
     } finally {

@@ -1,8 +1,8 @@
 import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
 import type { CompareTarget } from '@flotilla/protocol';
-import { type BytesLike, bytesOf } from './arguments.js';
+import { type BytesLike, bytesOf, copyIfBytes } from './arguments.js';
 import { encodeJson } from './json-values.js';
-import type { KeySelector } from './key-selector.js';
+import { copiedSelector, type KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
 import type { CompareSpec, Relation, TxnOpSpec, TxnSpec, WriteOptions } from './requests.js';
 import type { TxnResult } from './results.js';
@@ -42,9 +42,12 @@ export const op: {
   txn: (txn) => checked({ kind: 'txn', txn }),
 };
 
+/** Copies the bytes, since a caller may build all its operations with one array. */
 function checked(spec: TxnOpSpec): TxnOpSpec {
   txnOperationOf({ success: [spec] });
-  return spec;
+  if (spec.kind === 'txn') return spec;
+  if ('selector' in spec) return { ...spec, selector: copiedSelector(spec.selector) };
+  return { ...spec, key: copyIfBytes(spec.key), value: copyIfBytes(spec.value) } as TxnOpSpec;
 }
 
 /**
@@ -59,7 +62,7 @@ export function compare(
   relation: Relation,
   operand: number | bigint | BytesLike,
 ): CompareSpec {
-  const spec = { key, target, relation, operand };
+  const spec = { key: copyIfBytes(key), target, relation, operand: copyIfBytes(operand) };
   compareOf(spec);
   return spec;
 }

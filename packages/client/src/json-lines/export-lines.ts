@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { FLAG, FUNCTION, invalidArgument, oneOf } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { KEY_CALL_RULES } from '../data/arguments.js';
-import { type KeySelector, rangeOf } from '../data/key-selector.js';
+import { copiedSelector, type KeySelector, rangeOf } from '../data/key-selector.js';
 import type { KeyValuePair } from '../data/key-value-pair.js';
 import { callRules, checkCall, RANGE_REFUSES } from '../data/option-rules.js';
 import type { ScanOptions } from '../data/requests.js';
@@ -35,7 +35,7 @@ export function exportLines(context: LinesContext, selector: KeySelector, option
   if (options.allKeyspaces === true && (context.named === undefined || (options.keyspace ?? 0) !== 0)) {
     throw invalidArgument('allKeyspaces', 'an export takes one keyspace or all of them, not both');
   }
-  return linesOf(context, selector, options);
+  return linesOf(context, copiedSelector(selector), options);
 }
 
 async function* linesOf(

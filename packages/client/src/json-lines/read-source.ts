@@ -107,7 +107,8 @@ async function* abortable(chunks: AsyncGenerator, signal: AbortSignal | undefine
         else chunks.next().then(resolve, reject);
       });
       if (next.done === true) return;
-      yield next.value;
+      // A source may fill the same array again, while its last chunk still waits to be decoded or unpacked.
+      yield isBytes(next.value) ? new Uint8Array(next.value) : next.value;
     }
   } finally {
     signal?.removeEventListener('abort', listener);

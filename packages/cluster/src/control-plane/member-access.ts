@@ -37,7 +37,7 @@ export function spiffeIdsOf(node: ClusterNode, member: number): readonly string[
 
 /** See `serveAccessChanges`. */
 export async function changeAccess(node: ClusterNode, change: AccessChange, wait: WaitOptions): Promise<void> {
-  await node.internals().requireMember().admin.changeAccess(change, wait);
+  await node.internals().requireWriter().admin.changeAccess(change, wait);
 }
 
 /** Stops a node's replica of a group, as if its state machine had thrown. */

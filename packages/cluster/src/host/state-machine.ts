@@ -116,6 +116,8 @@ export interface StateMachine {
   checkpoint?(record: Uint8Array): Promise<void>;
   /** Closes the files, also after `open` has failed. It must not store what was applied since the last checkpoint. */
   close?(): Promise<void>;
+  /** @internal `apply` never changes the bytes of a command, so it needs no copies. */
+  readonly leavesCommandsUnchanged?: true;
   /** @internal */
   readonly runningAhead?: RunningAhead | undefined;
   /** @internal */

@@ -42,7 +42,7 @@ export class LocalProposals implements ProposalSink {
   }
 
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void {
-    this.#take(slot)?.resolve({ group, index, term, result });
+    this.#take(slot)?.resolve({ group, index, term, result: new Uint8Array(result) });
   }
 
   failed(slot: number, error: FlotillaError): void {

@@ -7,7 +7,7 @@ import { argumentError } from '../host/errors.js';
 import type { ConfChanged, WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { Proposed } from '../host/group/completion-sink.js';
 import type { GroupStatus, PeerProgress } from '../host/group/group-status.js';
-import { checkProposal, checkWait, TIMED } from '../host/options/argument-checks.js';
+import { checkedProposal, checkWait, TIMED } from '../host/options/argument-checks.js';
 import type { ProposeOptions } from './leader-waits.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
 import { checkNodeId, clusterIdFromText, ownAddress } from './members.js';
@@ -173,8 +173,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    * ConnectionClosed, Aborted or Shutdown.
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
-    checkProposal(command, options, TIMED);
-    return await this.runningParts().leader.propose(group, command, options);
+    const own = checkedProposal(command, options, TIMED);
+    return await this.runningParts().leader.propose(group, own, options);
   }
 
   /**

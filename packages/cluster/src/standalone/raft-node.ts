@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { BYTES, check, checkOptions, FLAG } from '@flotilla/errors/internal';
+import { checkOptions, FLAG } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
@@ -9,7 +9,7 @@ import { argumentError } from '../host/errors.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { GroupStatus } from '../host/group/group-status.js';
 import { queryChecked } from '../host/group/machine-checks.js';
-import { checkProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
+import { checkedCopy, checkedProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
 import { refuseOption } from '../host/options/option-checks.js';
 import type { CallOptions } from '../host/session/retries.js';
 import { decodeSessionResult } from '../host/session/session-result.js';
@@ -144,11 +144,11 @@ export class RaftNode extends StandaloneNode {
    * Shutdown. If `outcome` is `unknown`, the command is applied once or never.
    */
   async call(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    checkProposal(command, options, TIMED);
+    const own = checkedProposal(command, options, TIMED);
     if (this.#options.exactlyOnce !== true)
       refuseOption('exactlyOnce', 'call needs a group that was founded with exactlyOnce: true; otherwise use propose');
     this.runningParts();
-    return this.#calls.call(command, options);
+    return this.#calls.call(own, options);
   }
 
   /**
@@ -156,9 +156,9 @@ export class RaftNode extends StandaloneNode {
    * does, or with InvalidArgument if that method is missing or throws.
    */
   async query(question: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    check('question', question, BYTES);
+    const own = checkedCopy('question', question);
     await this.read(options);
-    return queryChecked(this.#options.stateMachine, question);
+    return queryChecked(this.#options.stateMachine, own);
   }
 
   /**
@@ -169,8 +169,8 @@ export class RaftNode extends StandaloneNode {
    * GroupStopped, Aborted or Shutdown; `outcome` says whether the command may still be applied.
    */
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
-    checkProposal(command, options, TIMED);
-    return this.#submitted(await this.runningParts().leader.propose(GROUP, this.#entry(command), options));
+    const own = checkedProposal(command, options, TIMED);
+    return this.#submitted(await this.runningParts().leader.propose(GROUP, this.#entry(own), options));
   }
 
   /**
@@ -189,8 +189,8 @@ export class RaftNode extends StandaloneNode {
    * (unknown).
    */
   async submit(command: Uint8Array, options: WaitOptions = {}): Promise<Submitted> {
-    checkProposal(command, options);
-    return this.#submitted(await this.runningParts().groups.proposeToGroup(GROUP, this.#entry(command), options));
+    const own = checkedProposal(command, options);
+    return this.#submitted(await this.runningParts().groups.proposeToGroup(GROUP, this.#entry(own), options));
   }
 
   #entry(command: Uint8Array): Uint8Array {

@@ -64,6 +64,8 @@ export interface StoreGuard {
  * stops the group on this node, because skipping it would make the replicas diverge.
  */
 export class KvStateMachine implements StateMachine {
+  /** @internal */
+  readonly leavesCommandsUnchanged: true = true;
   readonly restoresInSlices = true;
   #store = new KvStore();
   readonly #forks = new StoreForks({

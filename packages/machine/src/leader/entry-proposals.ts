@@ -194,6 +194,7 @@ export class EntryProposals {
     const envelope = encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: 0, operation }) });
     return new Promise((resolve, reject) => {
       const sink: ProposalSink = {
+        leavesBytesUnchanged: true,
         applied(_slot, _group, _index, _term, result) {
           ended?.(true);
           resolve(!isErrorBody(result));

@@ -137,6 +137,7 @@ export class ChangeProposer {
             group,
             bytes,
             {
+              leavesBytesUnchanged: true,
               applied: (_slot, _group, at, _term, given) => resolve([at, given]),
               failed: (_slot, error) => reject(error),
             },

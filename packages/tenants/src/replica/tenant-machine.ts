@@ -40,6 +40,8 @@ export interface FileHost {
  * byte. It knows nothing of SQLite. docs/internals/tenants.md has the rules that make it safe in a crash.
  */
 export class TenantMachine implements StateMachine, RunningAhead, Erasable {
+  /** @internal */
+  readonly leavesCommandsUnchanged: true = true;
   readonly erasable: Erasable = this;
   readonly runningAhead: RunningAhead = this;
   fileEntries = 0;

@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { unexpectedResponse } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { votersAtRest } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
@@ -72,7 +73,7 @@ export class ClusterBootstrap {
     const mayFound = config.voter && !config.existingCluster;
     for (;;) {
       const agreement = mayFound ? await this.#agree() : undefined;
-      if (agreement?.kind === 'found') return this.#found(agreement.clusterId);
+      if (agreement?.kind === 'found') return this.#found(agreement);
       const membership = await this.#join(mayFound && !seeds.includeSelf ? () => this.#hasBecomeSeed() : undefined);
       if (membership !== undefined) return membership;
     }
@@ -104,12 +105,13 @@ export class ClusterBootstrap {
     });
   }
 
-  #found(clusterId: string): Membership {
+  #found({ clusterId, servers }: Extract<FoundingAgreement, { kind: 'found' }>): Membership {
     const { config, spkiPins, lifecycle } = this.#options;
     lifecycle.to({ phase: 'bootstrapping' });
     const { numGroups, replicationFactor } = config;
     const id = config.nodeId ?? FOUNDER_ID;
-    const node: NodeInfo = { ...this.#describe(id), state: 'active', spkiPins };
+    const waitsForOthers = !config.forceBootstrap && votersAtRest(METADATA_GROUP, servers, replicationFactor) > 1;
+    const node: NodeInfo = { ...this.#describe(id), state: waitsForOthers ? 'joining' : 'active', spkiPins };
     const metadata = foundCluster({ clusterId, node, dataGroups: numGroups, replicationFactor });
     return { nodeId: id, metadata, groups: foundingGroups(metadata, id) };
   }

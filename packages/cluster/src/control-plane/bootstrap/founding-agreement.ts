@@ -3,7 +3,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import { CLUSTER_ID_BYTES } from '@flotilla/wire/internal';
 import { joinRejected } from '../metadata/cluster-errors.js';
 import { decideFounding, type FoundingDecision } from './founding-decision.js';
-import type { SeedFindings } from './seed-survey.js';
+import { countServers, type SeedFindings } from './seed-survey.js';
 
 /**
  * Backoff between two surveys of the seeds, doubled up to the maximum (ms). The smallest seed retries sooner, because
@@ -36,8 +36,10 @@ export interface FoundingAgreementOptions {
   readonly signal: AbortSignal;
 }
 
-/** The outcome: join a cluster, or found one with this id. */
-export type FoundingAgreement = { readonly kind: 'join' } | { readonly kind: 'found'; readonly clusterId: string };
+/** The outcome: join a cluster, or found one with this id, which is meant to begin with this many servers. */
+export type FoundingAgreement =
+  | { readonly kind: 'join' }
+  | { readonly kind: 'found'; readonly clusterId: string; readonly servers: number };
 
 /**
  * Asks the seeds until one of them belongs to a cluster, or this node may found one.
@@ -81,7 +83,7 @@ async function decide(options: FoundingAgreementOptions, needsAll: boolean): Pro
   const clusterId = toHex(options.runtime.randomBytes(CLUSTER_ID_BYTES));
   options.claim(clusterId);
   const second = await ask(options, needsAll);
-  if (second.kind === 'found') return { kind: 'found', clusterId };
+  if (second.kind === 'found') return { kind: 'found', clusterId, servers: second.servers };
   options.claim(undefined);
   return second.kind === 'wait' ? { ...second, withdrew: true } : second;
 }
@@ -89,7 +91,9 @@ async function decide(options: FoundingAgreementOptions, needsAll: boolean): Pro
 async function ask(
   options: FoundingAgreementOptions,
   needsAll: boolean,
-): Promise<Exclude<FoundingDecision, { kind: 'refused' }>> {
+): Promise<
+  Extract<FoundingDecision, { kind: 'join' | 'wait' }> | { readonly kind: 'found'; readonly servers: number }
+> {
   const { survey, forced, signal } = options;
   const findings = await survey();
   // An aborted request proves nothing.
@@ -100,6 +104,7 @@ async function ask(
     const reason = `no answer from ${silent.join(', ')} yet. The cluster is founded without it in a moment`;
     return { kind: 'wait', reason, isSmallest: true };
   }
+  if (decision.kind === 'found') return { kind: 'found', servers: countServers(findings, options.founders).all };
   if (decision.kind !== 'refused') return decision;
   const { by, error } = decision;
   throw joinRejected(

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { SeedFinding, SeedFindings } from './seed-survey.js';
+import { countServers, type SeedFinding, type SeedFindings } from './seed-survey.js';
 
 /** The next action of a node without a cluster, after a survey of the seeds. */
 export type FoundingDecision =
@@ -42,12 +42,11 @@ export function decideFounding(findings: SeedFindings, forced: boolean, founders
   const [founding] = at('founding');
   if (founding !== undefined) return wait(`${founding} is founding the cluster`);
   if (forced) return { kind: 'found' };
-  const free = 1 + freeNodes(found);
+  const { running: free, all: seeds } = countServers(findings);
   if (founders !== undefined && free < founders)
     return wait(`${founders} founders must be running before the cluster is founded, and the seeds lead to ${free}`);
   if (!isSmallest) return wait(waitForSmallest(...first));
   const silent = at('silent');
-  const seeds = free + silent.length;
   const needed = Math.floor(seeds / 2) + 1;
   if (free >= needed) return { kind: 'found' };
   return wait(
@@ -59,11 +58,6 @@ export function decideFounding(findings: SeedFindings, forced: boolean, founders
 function hasSmallerFreeSeed(found: readonly (readonly [string, SeedFinding])[]): boolean {
   const kinds = found.map(([, { kind }]) => kind);
   return kinds.slice(0, kinds.indexOf('self')).includes('free');
-}
-
-/** Counts the other nodes without a cluster. A node behind two seed addresses counts once. */
-function freeNodes(found: readonly (readonly [string, SeedFinding])[]): number {
-  return new Set(found.flatMap(([, finding]) => (finding.kind === 'free' ? finding.incarnation : []))).size;
 }
 
 function waitForSmallest(seed: string, { kind }: SeedFinding): string {

@@ -8,7 +8,7 @@ import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.j
 export interface FoundingOptions {
   /** New: 32 hexadecimal digits. */
   readonly clusterId: string;
-  /** The founder itself, active. */
+  /** The founder itself: `active`, or `joining` if the cluster is to wait for other servers. */
   readonly node: NodeInfo;
   /** Not counting group 0. */
   readonly dataGroups: number;
@@ -23,6 +23,18 @@ export function foundCluster(options: FoundingOptions): MetadataState {
   const topology = withNode(EMPTY_TOPOLOGY, node);
   return { ...EMPTY_METADATA, clusterId, replicationFactor, topology, routing, targets: targetsOf(routing) };
 }
+
+/**
+ * Whether a new cluster still waits for its first replicas, and takes no write. No member is active until then, not even
+ * the founder. So the state needs no mark that the first cluster level has no room for.
+ */
+export function isBeingFounded({ topology }: MetadataState): boolean {
+  for (const { state } of topology.nodes.values()) if (state !== 'joining') return false;
+  return topology.nodes.size > 0;
+}
+
+/** What the members of such a cluster wait for. */
+export const FIRST_REPLICAS = 'the cluster is new, and takes no write until a majority of its seeds has replicas';
 
 /** The replicas of a founder: it is the only voter of every group. */
 export function foundingGroups(state: MetadataState, node: number): HeldGroup[] {

@@ -41,7 +41,7 @@ test('each seed is classified by its hello, or by the connection error', async (
     ['self', { kind: 'self' }],
     ['free', { kind: 'free', incarnation: 'bb'.repeat(8) }],
     ['founding', { kind: 'founding' }],
-    ['member', { kind: 'member' }],
+    ['member', { kind: 'member', incarnation: expect.any(String) }],
     ['foreign', { kind: 'refusing', error: foreign }],
     ['newer', { kind: 'refusing', error: newer }],
     ['absent', { kind: 'silent' }],

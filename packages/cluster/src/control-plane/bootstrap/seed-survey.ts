@@ -12,7 +12,7 @@ export type SeedFinding =
   /** A node that is about to found a cluster. */
   | { readonly kind: 'founding' }
   /** A member of a cluster. */
-  | { readonly kind: 'member' }
+  | { readonly kind: 'member'; readonly incarnation?: string | undefined }
   /** No answer. The seed may still be a member. */
   | { readonly kind: 'silent' }
   /** A node that refused the connection. It may be a member. */
@@ -43,7 +43,19 @@ function findingOf({ clusterId, nodeId, incarnation }: Hello, own: string): Seed
   // A restored node has its own id, and hides that of its cluster until it serves.
   if (clusterId === undefined) return nodeId === 0 ? { kind: 'free', incarnation } : { kind: 'founding' };
   // A member has an id. A founder shows the id of its cluster before it has one of its own.
-  return { kind: nodeId === 0 ? 'founding' : 'member' };
+  return nodeId === 0 ? { kind: 'founding' } : { kind: 'member', incarnation };
+}
+
+/**
+ * Counts the servers that the seeds stand for, and those that answer. Both include this node. A server that answers at
+ * two addresses counts once.
+ *
+ * @param founders There are at least this many, since a name may not show all of them
+ */
+export function countServers(findings: SeedFindings, founders = 1): Record<'all' | 'running', number> {
+  const found = [...findings.values()];
+  const running = 1 + new Set(found.flatMap((each) => ('incarnation' in each ? [each.incarnation] : []))).size;
+  return { running, all: Math.max(founders, running + found.filter(({ kind }) => kind === 'silent').length) };
 }
 
 /** Names of the usual loopback address. Other addresses of 127.0.0.0/8 may belong to other servers. */

@@ -1,4 +1,6 @@
+import { notReady } from '@flotilla/errors/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
+import { FIRST_REPLICAS, isBeingFounded } from '../bootstrap/founding.js';
 import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../control/member-requests.js';
 import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
@@ -24,6 +26,7 @@ export class MemberDecisions {
    */
   async decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
     const leader = this.#leader;
+    if (isBeingFounded(leader.metadata.state)) throw notReady(FIRST_REPLICAS);
     if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
     if (command.kind === 'keep') return cancelRemoval(command.node, leader, wait);
     if (command.kind === 'cordon' || command.kind === 'timed-cordon' || command.kind === 'uncordon')

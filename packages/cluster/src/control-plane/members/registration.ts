@@ -1,5 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { isBeingFounded } from '../bootstrap/founding.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
@@ -47,7 +48,8 @@ export function registerNode(
       return { kind: 'admit', request: { ...self, addresses }, learnerOf: [] };
     }
     hasClaimed = true;
-    return self.state === 'joining' ? { kind: 'activate', node: self.id, incarnation } : undefined;
+    const mayActivate = self.state === 'joining' && !isBeingFounded(metadata.state);
+    return mayActivate ? { kind: 'activate', node: self.id, incarnation } : undefined;
   }
 
   function missingEntry(): MetadataEntry | undefined {

@@ -5,6 +5,7 @@ import type { AppliedConfChange, GroupObserver } from '../../host/group/group-ob
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { HeartbeatPayload, HostState } from '../../host/peers/host-liveness.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import { FirstReplicas, type FirstReplicasOptions } from '../bootstrap/first-replicas.js';
 import { foundingEntry } from '../bootstrap/founding.js';
 import { MetadataGroup } from '../control/metadata-group.js';
 import { MetadataLeadership } from '../control/metadata-leadership.js';
@@ -45,6 +46,7 @@ import { SplitDriver } from '../split/split-driver.js';
 export interface ControlPlaneOptions
   extends
     Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors' | 'presence'>,
+    Pick<FirstReplicasOptions, 'surveySeeds'>,
     Registration {
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
@@ -128,6 +130,7 @@ export class ControlPlane implements GroupObserver {
       strays: () => strays,
       measured,
     });
+    const firstReplicas = new FirstReplicas(context);
     const splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
     this.catchUp = new StartCatchUp(options);
@@ -150,6 +153,7 @@ export class ControlPlane implements GroupObserver {
       // On the leader of group 0
       (pass) => leadership.reconcile(pass),
       (pass) => placement.reconcile(pass),
+      (pass) => firstReplicas.reconcile(pass),
       (pass) => balancer.reconcile(pass),
       (pass) => rebalancer.reconcile(pass),
       (pass) => strays.reconcile(pass),

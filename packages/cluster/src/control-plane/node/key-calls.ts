@@ -1,8 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { badArgument, BYTES, check, isBytes } from '@flotilla/errors/internal';
+import { badArgument, isBytes } from '@flotilla/errors/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { nodeStops } from '../../host/errors.js';
-import { checkProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
+import { checkedCopy, checkedProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
 import { type CallOptions, Retries } from '../../host/session/retries.js';
 import { SessionCalls } from '../../host/session/session-calls.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
@@ -19,23 +19,23 @@ export class KeyCalls {
     this.#retries = retriesIn(lifecycle);
     this.#sessions = new SessionCalls(
       this.#retries,
-      async (vshard, envelope) => lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
+      async (vshard, envelope) => lifecycle.requireWriter().vshards.send(CALL_GROUP, vshard, envelope),
       (vshard) => lifecycle.member?.generations.of(groupOfVshard(lifecycle.view.state.routing, vshard) ?? 0) ?? 0,
     );
   }
 
   async call(key: string | Uint8Array, command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     const vshard = vshardOf(key);
-    checkProposal(command, options, TIMED);
-    return this.#sessions.call(vshard, command, options);
+    const own = checkedProposal(command, options, TIMED);
+    return this.#sessions.call(vshard, own, options);
   }
 
   async query(key: string | Uint8Array, question: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     const vshard = vshardOf(key);
-    check('question', question, BYTES);
+    const own = checkedCopy('question', question);
     checkWait(options, TIMED);
     return this.#retries.run('query', options, async () =>
-      this.#lifecycle.requireMember().vshards.send(QUERY_GROUP, vshard, question),
+      this.#lifecycle.requireMember().vshards.send(QUERY_GROUP, vshard, own),
     );
   }
 }

@@ -1,5 +1,6 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
+import { isBeingFounded } from '../bootstrap/founding.js';
 import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from '../bootstrap/join-request.js';
 import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from '../bootstrap/join-server.js';
 import {
@@ -71,7 +72,8 @@ function joinServer({ runtime, requests, view, isReady }: HandlerContext, contro
     },
     propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
     proposeAnywhere: (entry, wait) => metadata.propose(entry, wait),
-    needsPlanning: () => rebalancer.plansJoins(),
+    // The rebalancer gives replicas only to active members, and a new cluster has none.
+    needsPlanning: async () => !isBeingFounded(view.state) && (await rebalancer.plansJoins()),
     makeRoom: (signal) => deadServers.removeOne(signal),
     forward: (join, signal) =>
       throughLeader(leaders, METADATA_GROUP, (leader) =>

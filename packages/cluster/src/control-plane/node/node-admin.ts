@@ -9,7 +9,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { checkChange, checkProposal } from '../../host/options/argument-checks.js';
+import { checkChange, checkedProposal } from '../../host/options/argument-checks.js';
 import type {
   MigrateOptions,
   MigrationResult,
@@ -50,10 +50,10 @@ export abstract class NodeAdmin extends NodeGroups {
   get metadata(): MetadataApi {
     return {
       propose: async (command, options) => {
-        checkProposal(command, options);
+        const own = checkedProposal(command, options);
         const { index, term, value } = await this.#lifecycle
-          .requireMember()
-          .control.metadata.propose({ kind: 'user', command }, options);
+          .requireWriter()
+          .control.metadata.propose({ kind: 'user', command: own }, options);
         return { index, term, result: value };
       },
     };
@@ -90,13 +90,13 @@ export abstract class NodeAdmin extends NodeGroups {
    */
   async pauseMoves(options: WaitOptions = {}): Promise<void> {
     checkChange('pauseMoves', options);
-    return this.#lifecycle.requireMember().admin.moves.pause(true, options);
+    return this.#lifecycle.requireWriter().admin.moves.pause(true, options);
   }
 
   /** Ends the pause of moves, if there is one. Rejects as `pauseMoves` does. */
   async resumeMoves(options: WaitOptions = {}): Promise<void> {
     checkChange('resumeMoves', options);
-    return this.#lifecycle.requireMember().admin.moves.pause(false, options);
+    return this.#lifecycle.requireWriter().admin.moves.pause(false, options);
   }
 
   /**
@@ -106,7 +106,7 @@ export abstract class NodeAdmin extends NodeGroups {
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     checkChange('split', options, { vshards: LIST, force: FLAG });
-    return this.#lifecycle.requireMember().admin.moves.split(group, options);
+    return this.#lifecycle.requireWriter().admin.moves.split(group, options);
   }
 
   /**
@@ -115,7 +115,7 @@ export abstract class NodeAdmin extends NodeGroups {
    */
   async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
     checkChange('migrate', options, { force: FLAG });
-    return this.#lifecycle.requireMember().admin.moves.migrate(vshard, node, options);
+    return this.#lifecycle.requireWriter().admin.moves.migrate(vshard, node, options);
   }
 
   /**
@@ -125,7 +125,7 @@ export abstract class NodeAdmin extends NodeGroups {
    */
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
     checkChange('setReplicationFactor', options, { wait: FLAG });
-    return this.#lifecycle.requireMember().admin.moves.setReplicationFactor(factor, options);
+    return this.#lifecycle.requireWriter().admin.moves.setReplicationFactor(factor, options);
   }
 
   /**

@@ -1,12 +1,17 @@
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isBytes } from '@flotilla/errors/internal';
 import { groupOfVshard, METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { ProposalSink, Proposed, ReadSink } from '../../host/group/completion-sink.js';
+import {
+  type ProposalSink,
+  type Proposed,
+  type ReadSink,
+  withCopiedResults,
+} from '../../host/group/completion-sink.js';
 import type { GroupObserver } from '../../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress } from '../../host/group/group-status.js';
-import { checkProposal, checkWait } from '../../host/options/argument-checks.js';
+import { checkedProposal, checkWait } from '../../host/options/argument-checks.js';
 import type { CallOptions } from '../../host/session/retries.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import type { FullMember, QuotaReport } from '../members/full-members.js';
@@ -92,9 +97,12 @@ export abstract class NodeGroups extends NodeView {
 
   /** Proposes a command to a data group. The outcome goes to `sink`; a refusal may arrive before the call returns. */
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
-    const refusal = group === METADATA_GROUP ? notForMetadata() : this.#lifecycle.refusal();
-    if (refusal === undefined) this.#groups().submit(group, command, sink, slot);
-    else sink.failed(slot, refusal);
+    const refusal = group === METADATA_GROUP ? notForMetadata() : this.#lifecycle.writeRefusal();
+    if (refusal !== undefined) sink.failed(slot, refusal);
+    else if (sink.leavesBytesUnchanged === true) this.#groups().submit(group, command, sink, slot);
+    // The group refuses what is not bytes.
+    else
+      this.#groups().submit(group, isBytes(command) ? new Uint8Array(command) : command, withCopiedResults(sink), slot);
   }
 
   /** Asks for a linearizable read of a group, on its leader or a follower; its outcome goes to `sink`. */
@@ -112,9 +120,9 @@ export abstract class NodeGroups extends NodeView {
    * unknown outcome.
    */
   async proposeToGroup(group: number, command: Uint8Array, options?: WaitOptions): Promise<Proposed> {
-    checkProposal(command, options);
+    const own = checkedProposal(command, options);
     if (group === METADATA_GROUP) throw notForMetadata();
-    return this.#groups().proposeToGroup(group, command, options);
+    return this.#lifecycle.requireWriter().data.groups.proposeToGroup(group, own, options);
   }
 
   /** Proposes to the group that owns the vShard. Can also reject with VShardNotMapped. */

@@ -16,6 +16,7 @@ import type { PeerLinksOptions } from '../../host/peers/peer-links-options.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';
 import { PeerRequests, type SendRequest } from '../../host/peers/peer-requests.js';
 import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
+import { FIRST_REPLICAS, isBeingFounded } from '../bootstrap/founding.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
@@ -229,6 +230,7 @@ export class NodeLifecycle extends Lifecycle {
     this.#abort.signal.throwIfAborted();
     const log = this.#log;
     if (log === undefined) throw this.#notMember();
+    const seeds = this.#newSeeds();
     const member = new ClusterMember({
       ...this.#options,
       config: this.config,
@@ -248,7 +250,11 @@ export class NodeLifecycle extends Lifecycle {
       traffic: this.traffic,
       memory: () => this.measureMemory?.(),
       onEvent: this.#emit,
-      ready: () => this.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
+      surveySeeds: () => seeds.survey(),
+      ready: () => {
+        if (isBeingFounded(this.view.state)) this.to({ phase: 'bootstrapping', waitingFor: FIRST_REPLICAS });
+        else this.to({ phase: 'ready', nodes: memberCount(this.view.state) });
+      },
       failed: (error) => void this.stopAfter(error),
     });
     this.member = member;
@@ -371,6 +377,19 @@ export class NodeLifecycle extends Lifecycle {
   refusal(): FlotillaError | undefined {
     if (this.#stopping !== undefined) return nodeStops();
     return this.member === undefined ? this.#notMember() : undefined;
+  }
+
+  /** The node as member of a cluster that takes writes. @throws NotReady, Shutdown */
+  requireWriter(): ClusterMember {
+    const refusal = this.writeRefusal();
+    if (refusal !== undefined) throw refusal;
+    return this.requireMember();
+  }
+
+  /** Like `refusal`, for writes, which also wait for the first replicas of a new cluster. */
+  writeRefusal(): FlotillaError | undefined {
+    if (this.state.phase === 'ready') return undefined;
+    return this.refusal() ?? (isBeingFounded(this.view.state) ? notReady(FIRST_REPLICAS) : undefined);
   }
 
   #notMember(): FlotillaError {

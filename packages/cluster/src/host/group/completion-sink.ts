@@ -11,6 +11,16 @@ export interface ProposalSink {
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void;
   /** `error.outcome` says whether the command can still be applied. */
   failed(slot: number, error: FlotillaError): void;
+  /** @internal The proposer changes neither its commands nor their results, so they need not be copied. */
+  readonly leavesBytesUnchanged?: true;
+}
+
+/** A result may be part of the state, of the log or of a session, which the owner of a sink must not be able to change. */
+export function withCopiedResults(sink: ProposalSink): ProposalSink {
+  return {
+    applied: (slot, group, index, term, result) => sink.applied(slot, group, index, term, new Uint8Array(result)),
+    failed: (slot, error) => sink.failed(slot, error),
+  };
 }
 
 /** Receives the outcomes of reads. The rules of `ProposalSink` apply. */

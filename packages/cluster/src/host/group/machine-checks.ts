@@ -21,13 +21,18 @@ export function isOnDisk(machine: StateMachine): machine is DiskMachine {
  * @throws what `apply` throws, or a TypeError that says what it must return
  */
 export function applyChecked(machine: StateMachine, commands: readonly Command[]): readonly Uint8Array[] {
-  const results = machine.apply(commands);
+  const results = machine.apply(machine.leavesCommandsUnchanged === true ? commands : commands.map(copyOf));
   const badResult = (what: string): TypeError =>
     new TypeError(`apply must return an array with one Uint8Array for each command, and returned ${what}`);
   if (!(Array.isArray(results) as boolean)) throw badResult(shown(results));
   if (results.length !== commands.length) throw badResult(`${results.length} results for ${commands.length} commands`);
   for (const result of results) if (!isBytes(result)) throw badResult(`one with ${shown(result)}`);
   return results;
+}
+
+/** The log keeps the bytes of a command for followers, and a state machine may make them part of a state that it changes. */
+function copyOf({ index, term, data }: Command): Command {
+  return { index, term, data: new Uint8Array(data) };
 }
 
 /** Asks whether a command may enter the log. A throw refuses it too, with an error that can travel to another node. */
@@ -49,7 +54,8 @@ export function queryChecked(machine: StateMachine, question: Uint8Array): Uint8
   try {
     if (machine.query === undefined) throw new TypeError('it has no method query');
     const answer: unknown = machine.query(question);
-    if (isBytes(answer)) return answer;
+    // The answer may be part of the state, which the caller must not be able to change.
+    if (isBytes(answer)) return new Uint8Array(answer);
     throw new TypeError(`query must return a Uint8Array, and returned ${shown(answer)}`);
   } catch (cause) {
     if (isFlotillaError(cause)) throw cause;

@@ -13,7 +13,7 @@ import {
 
 const WAIT_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const UNTIMED: KnownOptions = { call: 'a call that waits without a timeout', names: ['signal'] };
-/** For `checkWait` and `checkProposal`, in calls that honour `timeoutMs`. */
+/** For `checkWait` and `checkedProposal`, in calls that honour `timeoutMs`. */
 export const TIMED: KnownOptions = { call: 'a call that waits for a leader', names: ['signal', 'timeoutMs'] };
 
 /** Checks the options of a call that waits. @throws InvalidArgument */
@@ -31,10 +31,23 @@ export function checkChange(call: string, options: unknown, own: Rules = {}): vo
   checkWait(options, { call, names: ['signal', ...Object.keys(own)], refused: CHANGE_REFUSES });
 }
 
-/** Checks a proposal before it is forwarded, since encoding would hide a wrong type. @throws InvalidArgument */
-export function checkProposal(command: unknown, options: unknown, known?: KnownOptions): void {
-  check('command', command, BYTES);
+/**
+ * Checks bytes before they are forwarded, since encoding would hide a wrong type. Returns a copy: logs and retries keep
+ * the bytes, and the caller may reuse its array at once.
+ *
+ * @throws InvalidArgument
+ */
+export function checkedCopy(argument: string, bytes: Uint8Array): Uint8Array {
+  check(argument, bytes, BYTES);
+  // `slice` of a Node Buffer would not copy.
+  return new Uint8Array(bytes);
+}
+
+/** Checks a command and the options of its proposal. Returns a copy of the command. @throws InvalidArgument */
+export function checkedProposal(command: Uint8Array, options: unknown, known?: KnownOptions): Uint8Array {
+  const copy = checkedCopy('command', command);
   checkWait(options, known);
+  return copy;
 }
 
 /** Checks that a state machine has its methods. Some are first called hours after the start. @throws InvalidArgument */

@@ -23,7 +23,7 @@ export function stagePages() {
 
 /** The home page shows the README's first example, which the checks run. */
 function stageHome() {
-  const [example] = /^```ts\n[^]*?^```$/m.exec(readFileSync(join(repository, 'README.md'), 'utf8'));
+  const [example] = /^```js\n[^]*?^```$/m.exec(readFileSync(join(repository, 'README.md'), 'utf8'));
   writeFileSync(
     join(staged, 'index.md'),
     readFileSync(join(site, 'home.md'), 'utf8').replace('<!-- example -->', () => example),

@@ -17,6 +17,9 @@ const [onDeno] = blocksOf(install, 'On Deno');
 /** The README's blocks of commands. `newProject` starts in a clone, and makes `my-app` beside it. */
 export const readme = { npmStart, tryInClone, newProject };
 
+/** The README's main example: its file, and the commands that run it, with their output. */
+export const mainExample = { file: namedFiles(front)[0], ...commands(front, 'Sell each seat once')[0] };
+
 /** The blocks of the page on installing. `emptyProject` makes the same folder as the README. */
 export const installPage = { emptyProject, fromTarball, fromGit, dev, tryInProject, onDeno };
 

@@ -14,6 +14,7 @@ import {
   firstProgram,
   firstPrograms,
   installPage,
+  mainExample,
   readme,
   startCluster,
   withTarball,
@@ -58,6 +59,15 @@ describe(`the first pages on Node ${oldest}`, () => {
 
   test.for(standalone)('$name prints what its page shows', async (file) => {
     expect(await type(file.onNode, await saved(file))).toBe(file.output);
+  });
+
+  test("the README's example runs as three processes, and goes on after one is killed", async () => {
+    const [first] = await freePorts(8);
+    const withFreePorts = (text) =>
+      text.replaceAll(/\b([78])18([0-3])\b/g, (_, kind, id) => first + (kind - 7) * 4 + +id);
+    const cwd = mkdtempSync(join(project, 'example-'));
+    writeFileSync(join(cwd, mainExample.file.name), withFreePorts(mainExample.file.code));
+    expect(await type(withFreePorts(mainExample.code), { cwd, env })).toBe(mainExample.output);
   });
 
   test('counter.mjs continues from its folder', async () => {

@@ -14,7 +14,11 @@ const manifestAt = (path: string): Manifest => JSON.parse(readFileSync(path, 'ut
 /** Besides `flotilla.entries` of package.json: what a test, a script or a benchmark bundles or starts by itself. */
 const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'apps/playground': ['src/main.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
-  'packages/flotilla': ['e2e/{chat,counting}-program.mjs', 'e2e/sqlite-program.mjs', 'e2e/tenants-program.mjs'],
+  'packages/flotilla': [
+    'e2e/{chat,counting}-program.mjs',
+    'e2e/{sqlite,tenants}-program.mjs',
+    'e2e/soak/member-program.mjs',
+  ],
   'packages/node': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
   'packages/sqlite-engine': ['build-thread.mjs', 'src/threads/thread-main.ts!'],

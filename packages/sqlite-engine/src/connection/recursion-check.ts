@@ -15,6 +15,9 @@ const withFunction = new WeakSet<NativeDatabase>();
 /** That of the work that is running. It is synchronous, so a thread has only one. */
 let present: (() => void) | undefined;
 
+/** Deno never frees the function of a connection, so all connections share one. */
+const mayGoOn = (): number => (present?.(), 1);
+
 /** Runs some work. Its recursive statements call `check` now and then, and end with what that throws. */
 export function whileChecking<T>(check: () => void, work: () => T): T {
   const outer = present;
@@ -32,7 +35,7 @@ export function withRecursionCheck(database: NativeDatabase, plain: NativeStatem
   if (!/\bunion\b/i.test(sql) || !CHECKED.test(firstToken(sql) ?? '')) return plain;
   const changed = withConditionInRecursion(sql, CONDITION);
   if (changed === sql) return plain;
-  if (!withFunction.has(database)) database.function(FUNCTION, {}, () => (present?.(), 1));
+  if (!withFunction.has(database)) database.function(FUNCTION, {}, mayGoOn);
   withFunction.add(database);
   const names = plain.columns().map(({ name }) => name);
   // A column without a name gets its SQL as one, which would then have the condition in it.

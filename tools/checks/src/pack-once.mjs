@@ -11,18 +11,33 @@ import { projects, read, root } from './workspace.mjs';
  */
 export default function packOnce(project) {
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-checks-')));
+  const { flotilla, scoped } = packPublished(scratch);
+  project.provide('scratch', scratch);
+  project.provide('flotilla', flotilla);
+  project.provide('scoped', scoped);
+  return () => rm(scratch, { recursive: true, force: true, maxRetries: 5 });
+}
+
+/** Puts the tarballs into a folder, and returns the packages as `flotilla` and `scoped`. */
+export function packPublished(target) {
   const published = projects(['packages', 'apps']).filter(({ manifest }) => manifest.private !== true);
   const flotilla = { name: 'flotilla', folder: '.', manifest: JSON.parse(read('package.json')) };
   const workspaces = published.map(({ folder }) => `--workspace=${folder}`);
-  project.provide('scratch', scratch);
-  project.provide('flotilla', pack([flotilla], [], scratch)[0]);
-  project.provide('scoped', pack(published, workspaces, scratch));
-  return () => rm(scratch, { recursive: true, force: true, maxRetries: 5 });
+  return { flotilla: pack([flotilla], [], target)[0], scoped: pack(published, workspaces, target) };
 }
 
 function pack(packages, selection, target) {
   // Without scripts, because a build would replace files that other tests are running.
-  const args = ['pack', '--json', '--ignore-scripts', '--loglevel=error', '--pack-destination', target, ...selection];
+  const args = [
+    'pack',
+    '--json',
+    '--ignore-scripts',
+    '--dry-run=false',
+    '--loglevel=error',
+    '--pack-destination',
+    target,
+    ...selection,
+  ];
   const output = execFileSync('npm', args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 26 });
   const entries = Object.values(JSON.parse(output));
   return packages.map((one) => {

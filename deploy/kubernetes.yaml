@@ -48,6 +48,8 @@ spec:
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
+        # Otherwise each mount visits every file, and each tenant is a file.
+        fsGroupChangePolicy: OnRootMismatch
         # The Pod Security Standard "restricted" demands a profile.
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:

@@ -37,7 +37,13 @@ spec:
     metadata: { labels: { app.kubernetes.io/name: seats } }
     spec:
       terminationGracePeriodSeconds: 40
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        # Otherwise each mount visits every file, and each tenant is a file.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

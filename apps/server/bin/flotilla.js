@@ -1,6 +1,11 @@
 #!/usr/bin/env node
 // The flotilla command. Committed as it is, so that npm links it before the first build; the program itself is built.
 
+const deno = globalThis.Deno?.version.deno ?? '';
+if (/^(1|2\.[0-7])\./.test(deno)) {
+  console.error(`flotilla needs Deno 2.8 or newer; this is Deno ${deno}. Run "deno upgrade".`);
+  globalThis.Deno.exit(1);
+}
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 22 || (major === 22 && minor < 12)) {
   process.stderr.write(`flotilla needs Node 22.12 or newer; this is Node ${process.versions.node}.\n`);

@@ -1,4 +1,5 @@
 import { cgroupLimitFiles, containerBytes } from './cgroup-memory.js';
+import { requireSupportedDeno } from './deno-version.js';
 import { oldGenerationBytes } from './heap-limit.js';
 
 /** Memory that this process uses and may use. */
@@ -60,6 +61,7 @@ let settings: Settings | undefined;
 
 /** The memory of this process; undefined if the host does not report it, as in browsers. Never makes Deno prompt. */
 export function hostMemory(): HostMemory | undefined {
+  requireSupportedDeno();
   const heap = host.process?.getBuiltinModule?.('node:v8');
   if (heap === undefined) return undefined;
   let heapUsedBytes = 0;

@@ -1,4 +1,5 @@
-import { statfs } from 'node:fs/promises';
+// An old Deno lacks `statfs`, and a named import would fail before `requireSupportedDeno` can say why.
+import fs from 'node:fs/promises';
 import { mayCallStatfs } from './statfs-permission.js';
 
 /** The space of a file system. */
@@ -18,7 +19,7 @@ interface BlockCounts {
 
 /** The space of a folder's file system. Undefined if Deno lacks the permission. Rejects as `statfs` does. */
 export async function diskSpaceOf(folder: string): Promise<DiskSpace | undefined> {
-  return mayCallStatfs() ? inBytes(await statfs(folder)) : undefined;
+  return mayCallStatfs() ? inBytes(await fs.statfs(folder)) : undefined;
 }
 
 /** Blocks are counted in `frsize`. `bsize` is the best size of a transfer, which can be hundreds of times larger. */

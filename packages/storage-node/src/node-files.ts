@@ -1,4 +1,5 @@
 import { invalidArgument } from '@flotilla/errors/internal';
+import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import { constants } from 'node:fs';
 import { readdir, rename, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -29,6 +30,7 @@ export interface NodeFilesOptions {
 
 /** The file system of Node and Deno, restricted to one folder. */
 export function nodeFiles(root: string, options: NodeFilesOptions = {}): Files {
+  requireSupportedDeno();
   return new NodeFiles(root, options);
 }
 

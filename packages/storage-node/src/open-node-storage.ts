@@ -1,4 +1,5 @@
-import { statfs, writeFile } from 'node:fs/promises';
+// An old Deno lacks `statfs`, and a named import would fail before `requireSupportedDeno` can say why.
+import fs, { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
@@ -58,7 +59,7 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
 async function durabilityOf(folder: string): Promise<Durability> {
   if (process.platform !== 'linux' || !mayCallStatfs()) return 'power';
   try {
-    return MEMORY_FILE_SYSTEMS.has((await statfs(folder)).type) ? 'process' : 'power';
+    return MEMORY_FILE_SYSTEMS.has((await fs.statfs(folder)).type) ? 'process' : 'power';
   } catch (error) {
     throw storageError('statfs', folder, error);
   }

@@ -60,10 +60,11 @@ export class BrowserTransport extends PageTransport implements WebSocketTranspor
       };
       signal.addEventListener('abort', onAbort, { once: true });
       socket.binaryType = 'arraybuffer';
-      socket.onerror = (): void => {};
+      let reason: string | undefined;
+      socket.onerror = (event: { readonly message?: string }): void => void (reason = event.message);
       socket.onclose = (event): void => {
         signal.removeEventListener('abort', onAbort);
-        reject(dialFailed(address.url, event.code));
+        reject(dialFailed(address.url, event.code, reason));
       };
       socket.onopen = (): void => {
         signal.removeEventListener('abort', onAbort);
@@ -92,13 +93,13 @@ function opened(url: string, protocols: readonly string[]): WebSocketLike {
   }
 }
 
-/** Browsers deliberately hide the reason from pages, so the message lists the possible ones. */
-function dialFailed(address: string, code: number): FlotillaError<'Unreachable'> {
+/** Deno gives a reason, such as the status of a proxy. Browsers hide it from pages, so the message lists the likely ones. */
+function dialFailed(address: string, code: number, reason: string | undefined): FlotillaError<'Unreachable'> {
   const { origin } = globalThis as { readonly origin?: string };
-  const refused = origin === undefined ? '' : `, or its allowedOrigins do not name ${origin}`;
-  return unreachable(
-    address,
-    `no WebSocket connection with ${address} (close code ${code}). The browser hides the reason: nothing is listening there, ` +
-      `its certificate is not trusted here${refused}`,
-  );
+  const likely = 'nothing is listening there, its certificate is not trusted here';
+  const why =
+    origin === undefined
+      ? reason || `Perhaps ${likely}, or a proxy has refused it`
+      : `The browser hides the reason: ${likely}, or its allowedOrigins do not name ${origin}`;
+  return unreachable(address, `no WebSocket connection with ${address} (close code ${code}). ${why}`);
 }

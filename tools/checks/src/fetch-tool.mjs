@@ -1,6 +1,6 @@
-// Fetches other versions of Node and TypeScript than the repository's. They stay in node_modules/.cache.
+// Fetches other versions of Node, Deno and TypeScript than the repository's. They stay in node_modules/.cache.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { exists, root } from './workspace.mjs';
 
@@ -13,9 +13,17 @@ export function fetchNode(version) {
   return join(fetchTool(name, version), 'bin/node');
 }
 
+/** The path of the program of this exact Deno version. */
+export function fetchDeno(version) {
+  const library = process.platform === 'linux' ? '-glibc' : '';
+  const program = join(fetchTool(`@deno/${process.platform}-${process.arch}${library}`, version), 'deno');
+  chmodSync(program, 0o755);
+  return program;
+}
+
 /** The folder of this exact version of a package that has no dependencies. Throws if it cannot be fetched. */
 export function fetchTool(name, version) {
-  const project = join(CACHE, `${name}-${version}`);
+  const project = join(CACHE, `${name.replace('/', '-')}-${version}`);
   if (!exists(project)) {
     mkdirSync(CACHE, { recursive: true });
     // Renamed when it is complete, so that an interrupted run leaves no half of a package in use.

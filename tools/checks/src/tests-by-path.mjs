@@ -51,6 +51,8 @@ export const TESTS_BY_PATH = [
   ],
   ['examples/own-parts/**', checks('install')],
   ['deploy/**', server('kubernetes', 'monitoring')],
+  ['{deploy,examples/deploy}/**', checks('deployment-files')],
+  ['tools/build/{publish,published-form}.mjs', checks('publish')],
   ['{.ci,.github}/**', checks('ci')],
 ];
 

@@ -2,7 +2,7 @@
 // address. Its system commands are stand-ins; Deno and the package are real.
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, inject, onTestFinished, test } from 'vitest';
 import { commands } from '../src/examples.mjs';
@@ -14,6 +14,7 @@ import { exists, read } from '../src/workspace.mjs';
 // On Linux, all of 127.0.0.0/8 belongs to this computer. A random part of it keeps parallel runs apart.
 const network = `127.${randomInt(16, 250)}.${randomInt(1, 250)}`;
 const computers = [1, 2, 3].map((number) => ({ own: `${network}.${number}`, root: emptyFolder() }));
+const UNIT = 'deploy/deno/flotilla.service';
 const standIns = emptyFolder();
 
 test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty computers become a cluster', async () => {
@@ -50,6 +51,8 @@ test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty computer
 });
 
 function typeOn(computer, code) {
+  const installedUnit = join(computer.root, 'opt/flotilla/node_modules/flotilla', UNIT);
+  if (exists(installedUnit)) writeFileSync(installedUnit, placed(read(UNIT), computer));
   const env = {
     HOME: computer.root,
     PATH: [standIns, join(computer.root, 'usr/local/bin'), '/usr/bin:/bin'].join(':'),

@@ -1,4 +1,5 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
+import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import { checkClusterConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
@@ -97,6 +98,7 @@ export function builtInAddresses({ transports = [] }: ServerConfig, addresses: r
 export function requirePermissions(config: ServerConfig): void {
   const deno = denoHere();
   if (deno === undefined) return;
+  requireSupportedDeno();
   const { listen, seeds } = config.node;
   const node = { listen: builtInAddresses(config, listen), seeds: builtInAddresses(config, seeds) };
   requireServePermissions({ ...config, node, tls: config.isTlsText === true ? undefined : config.tls }, deno);

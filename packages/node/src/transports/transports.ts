@@ -1,3 +1,4 @@
+import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { quicTransport } from '@flotilla/transport-quic';
 import { type CertifiedTransport, type TransportSettings, webSocketTransportOf } from './web-socket.js';
@@ -7,6 +8,7 @@ import { type CertifiedTransport, type TransportSettings, webSocketTransportOf }
  * the first use of a `quic:` or `wt:` address.
  */
 export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
+  requireSupportedDeno();
   const { tls, authority, allowedOrigins = [], proofs, observe, warn } = settings;
   const webSocket = webSocketTransportOf(settings);
   if (tls === undefined && authority === undefined) return [webSocket];

@@ -1,6 +1,7 @@
 // Opens connections that behave alike on all runtimes, and reads their errors.
 import { FlotillaError } from '@flotilla/errors';
 import { isError } from '@flotilla/errors/internal';
+import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
 import { checkIterations, type IterationErrors, iterationErrorsOf } from './checked-iteration.js';
 import type { NativeDatabase, NativeStatement } from './native-types.js';
@@ -13,6 +14,7 @@ export const IN_MEMORY = ':memory:';
 let iterationErrors: IterationErrors | undefined;
 
 export function openNative(location: string): NativeDatabase {
+  requireSupportedDeno();
   // A bundler would move an import to the top of a program that has no database, and may run on a Node without it.
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   if (iterationErrors === undefined) {

@@ -1,4 +1,5 @@
-import { crc32 } from 'node:zlib';
+// An old Deno lacks `crc32`, and a named import would fail before `requireSupportedDeno` can say why.
+import zlib from 'node:zlib';
 import { lowerCase, quoted } from '@flotilla/sqlite-engine/internal';
 import type { SqlValue } from '../../sqlite-api.js';
 import type { Counters } from './counters.js';
@@ -156,7 +157,7 @@ export class RowDigest {
   /** The expressions whose values stand for a part of a row. */
   #valuesOf(part: Part, event: (typeof EVENTS)[number]): string[] {
     const row = event === 'delete' ? 'old' : 'new';
-    const tag = crc32(JSON.stringify([event, part.table, part.columns]));
+    const tag = zlib.crc32(JSON.stringify([event, part.table, part.columns]));
     if (row === 'new') this.#writtenParts.set(tag, part);
     const values = part.columns.map((column) => `${row}.${quoted(column)}`);
     return [`${tag}.0`, part.hasRowid ? `${row}._rowid_` : 'NULL', ...values];
@@ -185,9 +186,9 @@ export function digestOf(values: readonly SqlValue[]): number {
     } else if (typeof value === 'string') {
       // Some runtimes hand over a text only up to its first NUL character.
       const end = value.indexOf('\0');
-      hash = mix(mix(hash, 1), crc32(end < 0 ? value : value.slice(0, end)));
+      hash = mix(mix(hash, 1), zlib.crc32(end < 0 ? value : value.slice(0, end)));
     } else if (typeof value === 'object') {
-      hash = mix(mix(hash, 2), value.length === 0 ? 0 : crc32(value));
+      hash = mix(mix(hash, 2), value.length === 0 ? 0 : zlib.crc32(value));
     } else {
       if (typeof value === 'bigint') bits.setBigInt64(0, value);
       else bits.setFloat64(0, value + 0);

@@ -93,7 +93,7 @@ function opened(url: string, protocols: readonly string[]): WebSocketLike {
   }
 }
 
-/** Deno gives a reason, such as the status of a proxy. Browsers hide it from pages, so the message lists the likely ones. */
+/** Deno gives a reason, such as the status of a proxy. Browsers hide it, so the message lists the likely ones. */
 function dialFailed(address: string, code: number, reason: string | undefined): FlotillaError<'Unreachable'> {
   const { origin } = globalThis as { readonly origin?: string };
   const likely = 'nothing is listening there, its certificate is not trusted here';

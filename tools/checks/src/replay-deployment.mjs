@@ -9,7 +9,7 @@ const WITHOUT_OWNERS = 'useradd() { :; }; install() { for last; do :; done; mkdi
 
 /** The text, with its absolute paths below `root`. */
 export function placed(text, root) {
-  return text.replaceAll(/(?<![\w./:])\/(?:etc|opt|usr\/local|var)\//g, (path) => root + path);
+  return text.replaceAll(/(?<![\w./:])\/(?:etc\/|opt\/|usr\/local|var\/)/g, (path) => root + path);
 }
 
 /**

@@ -8,6 +8,7 @@ import { expect, inject, onTestFinished, test } from 'vitest';
 import { commands } from '../src/examples.mjs';
 import { makeStandIns } from '../src/computer-stand-ins.mjs';
 import { run } from '../src/processes.mjs';
+import { placed } from '../src/replay-deployment.mjs';
 import { deno, emptyFolder, projectWith } from '../src/user-computer.mjs';
 import { exists, read } from '../src/workspace.mjs';
 
@@ -52,7 +53,7 @@ test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty computer
 
 function typeOn(computer, code) {
   const installedUnit = join(computer.root, 'opt/flotilla/node_modules/flotilla', UNIT);
-  if (exists(installedUnit)) writeFileSync(installedUnit, placed(read(UNIT), computer));
+  if (exists(installedUnit)) writeFileSync(installedUnit, onComputer(read(UNIT), computer));
   const env = {
     HOME: computer.root,
     PATH: [standIns, join(computer.root, 'usr/local/bin'), '/usr/bin:/bin'].join(':'),
@@ -61,13 +62,12 @@ function typeOn(computer, code) {
     COMPUTER: computer.root,
     COMPUTERS: JSON.stringify(Object.fromEntries(computers.map(({ own, root }) => [own, root]))),
   };
-  return run('/bin/sh', ['-eu', '-c', placed(code, computer)], { cwd: computer.root, env });
+  return run('/bin/sh', ['-eu', '-c', onComputer(code, computer)], { cwd: computer.root, env });
 }
 
 /** The commands with the paths and addresses of this computer. A path after a colon is on another computer. */
-function placed(code, { own, root }) {
-  return code
-    .replaceAll(/(?<![\w./:])\/(?:etc\/|opt\/|usr\/local|var\/lib\/|var\/cache\/)/g, (path) => root + path)
+function onComputer(code, { own, root }) {
+  return placed(code, root)
     .replaceAll('127.0.0.1', own)
     .replaceAll('HERE=10.0.0.1 ', `HERE=${own} `)
     .replaceAll('10.0.0.', `${network}.`);

@@ -7,7 +7,7 @@ import { withResultCode } from './result-codes.js';
 const FAILING_QUERY = "SELECT json('{')";
 const NO_STATEMENT = '--';
 const NO_ERROR = 'not an error';
-/** Without this option, SQLite would crash on the call of `lastMessageOf` (sqlite.org/compile.html#enable_api_armor). */
+/** Without this option, `lastMessageOf` would crash SQLite (sqlite.org/compile.html#enable_api_armor). */
 const CHECKS_ARGUMENTS = "SELECT 1 WHERE sqlite_compileoption_used('ENABLE_API_ARMOR')";
 
 /** What becomes of an error of `iterate`. `recorded`: the connection still knows its message. */

@@ -31,8 +31,8 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
 /** Programs and libraries that tests find in node_modules without importing them. Release 0.3.0 needs hono. */
 const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'hono', 'workerd'];
 
-/** Packages of the workspace that the tests of the examples import. */
-const FOR_EXAMPLES = ['@flotilla/fleet'];
+/** Packages of the workspace that the examples and their tests import. */
+const FOR_EXAMPLES = [/^@flotilla\/(fleet|client|cluster|kv|runtime|storage-browser|transport.*)$/];
 
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {

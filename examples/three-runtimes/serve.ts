@@ -35,6 +35,7 @@ const script = buildSync({
   format: 'esm',
   write: false,
   tsconfigRaw: {},
+  logLevel: 'error',
 });
 const json = (value: unknown): [string, string] => ['application/json', JSON.stringify(value)];
 const routes = new Map<string, () => [type: string, body: string] | Promise<[string, string]>>([

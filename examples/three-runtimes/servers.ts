@@ -42,7 +42,7 @@ export class Server {
       '--unstable-net',
       '--ignore-env',
     ];
-    const deno = [join(ROOT, 'node_modules/deno/deno'), 'run', '--no-config', '--no-prompt', ...permissions] as const;
+    const deno = [join(ROOT, 'node_modules/deno/deno'), 'run', '--no-lock', '--no-prompt', ...permissions] as const;
     this.#command = runtime === 'deno' ? [...deno, ...program] : [process.execPath, ...program];
     this.name = options.nodeName;
   }

@@ -9,7 +9,7 @@ import type { Pass } from '../control/reconcile-loop.js';
 import { raiseLevelWithout } from '../members/level-raising.js';
 import type { ClusterChange } from '../metadata/cluster-change.js';
 import { simpleChange } from '../placement/placement-plan.js';
-import { isBeingFounded } from './founding.js';
+import { isBeingFounded } from '../metadata/being-founded.js';
 import { countServers, type SeedFindings } from './seed-survey.js';
 
 /** Options for `FirstReplicas`. */

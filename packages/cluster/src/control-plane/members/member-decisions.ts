@@ -1,6 +1,6 @@
 import { notReady } from '@flotilla/errors/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { FIRST_REPLICAS, isBeingFounded } from '../bootstrap/founding.js';
+import { FIRST_REPLICAS, isBeingFounded } from '../metadata/being-founded.js';
 import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../control/member-requests.js';
 import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';

@@ -1,6 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
-import { isBeingFounded } from '../bootstrap/founding.js';
+import { isBeingFounded } from '../metadata/being-founded.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';

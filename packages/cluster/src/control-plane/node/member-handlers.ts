@@ -1,6 +1,6 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import { isBeingFounded } from '../bootstrap/founding.js';
+import { isBeingFounded } from '../metadata/being-founded.js';
 import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from '../bootstrap/join-request.js';
 import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from '../bootstrap/join-server.js';
 import {

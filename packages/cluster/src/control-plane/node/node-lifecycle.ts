@@ -16,7 +16,7 @@ import type { PeerLinksOptions } from '../../host/peers/peer-links-options.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';
 import { PeerRequests, type SendRequest } from '../../host/peers/peer-requests.js';
 import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
-import { FIRST_REPLICAS, isBeingFounded } from '../bootstrap/founding.js';
+import { FIRST_REPLICAS, isBeingFounded } from '../metadata/being-founded.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';

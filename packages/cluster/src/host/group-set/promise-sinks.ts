@@ -44,7 +44,7 @@ function ignore(): void {
   // A free slot has no caller.
 }
 
-/** Turns the outcomes of proposals into promises. Results are copied, since they may be part of the state or the log. */
+/** Turns the outcomes of proposals into promises. It copies results, which may be part of the state or the log. */
 export class ProposalPromises extends PromiseSlots<Proposed> implements ProposalSink {
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void {
     this.complete(slot, { group, index, term, result: new Uint8Array(result) });

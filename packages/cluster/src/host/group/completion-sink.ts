@@ -15,7 +15,7 @@ export interface ProposalSink {
   readonly leavesBytesUnchanged?: true;
 }
 
-/** A result may be part of the state, of the log or of a session, which the owner of a sink must not be able to change. */
+/** A result may be part of the state, of the log or of a session, which the owner of a sink must not change. */
 export function withCopiedResults(sink: ProposalSink): ProposalSink {
   return {
     applied: (slot, group, index, term, result) => sink.applied(slot, group, index, term, new Uint8Array(result)),

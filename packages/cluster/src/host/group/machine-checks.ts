@@ -30,7 +30,7 @@ export function applyChecked(machine: StateMachine, commands: readonly Command[]
   return results;
 }
 
-/** The log keeps the bytes of a command for followers, and a state machine may make them part of a state that it changes. */
+/** The log keeps the bytes of a command for followers, and a state machine may change them as part of its state. */
 function copyOf({ index, term, data }: Command): Command {
   return { index, term, data: new Uint8Array(data) };
 }

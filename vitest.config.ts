@@ -4,6 +4,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { parseCLI } from 'vitest/node';
 import { findChromium } from './tools/proof/fleet/src/chromium.ts';
 import { LongFilesFirst } from './tools/vitest/long-files-first.ts';
+import { NIGHTLY_TESTS } from './tools/vitest/nightly-tests.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 type Project = TestProjectInlineConfiguration;
@@ -13,6 +14,8 @@ const commandLine = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknow
 
 /** Set by `npm run test:full`: every test runs on every runtime that can run it. */
 const isFull = process.env['FLOTILLA_FULL'] === '1';
+
+const LEFT_OUT = isFull || commandLine.filter.length > 0 ? [] : NIGHTLY_TESTS;
 
 /** Seeds the property tests and the order of the tests in a file. */
 const seed = Number(process.env['FLOTILLA_SEED'] ?? 1);
@@ -89,7 +92,11 @@ const fast = unitTests('node', {
   exclude: ['**/*.slow.*'],
 });
 
-const slow = unitTests('node', { name: 'slow', include: [`${UNIT_TESTS}/*.slow.{,node.}test.ts`] });
+const slow = unitTests('node', {
+  name: 'slow',
+  include: [`${UNIT_TESTS}/*.slow.{,node.}test.ts`],
+  exclude: [...LEFT_OUT],
+});
 
 const deno = unitTests('deno', {
   name: 'deno',
@@ -150,7 +157,7 @@ const e2e = processTests({
   ...E2E,
   name: 'e2e',
   include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
-  exclude: [SMOKE, ...(isFull ? [] : ['**/*.full.test.*'])],
+  exclude: [SMOKE, ...LEFT_OUT, ...(isFull ? [] : ['**/*.full.test.*'])],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });
 

@@ -30,7 +30,7 @@ function fill(card: Element | undefined, texts: Record<string, string>): void {
 
 function describeLinks(links: Report['links']): string {
   const lines = links.map(({ name, address }) => `${PROTOCOLS[address?.split(':')[0] ?? ''] ?? 'linked'} to ${name}`);
-  return lines.join('\n') || 'none';
+  return lines.sort().join('\n') || 'none';
 }
 
 function showServer({ name, isRunning, report }: ServerState, at: number): void {

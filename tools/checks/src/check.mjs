@@ -55,7 +55,8 @@ function changedPaths() {
 
 /** The test files that `npm test` does not run: { project, path }. */
 function longTests() {
-  const args = [VITEST, 'list', '--filesOnly', ...LONG_PROJECTS.map((name) => `--project=${name}`), '--json'];
+  // With a filter, the list includes the nightly tests.
+  const args = [VITEST, 'list', '.test.', '--filesOnly', ...LONG_PROJECTS.map((name) => `--project=${name}`), '--json'];
   const files = JSON.parse(execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' }));
   return files.map(({ file, projectName }) => ({ project: projectName, path: relative(root, file) }));
 }

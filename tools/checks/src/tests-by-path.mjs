@@ -40,7 +40,7 @@ export const TESTS_BY_PATH = [
   ['packages/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],
   ['packages/{tabs,storage-browser,transport-message-port}/**', library('tabs')],
   ['packages/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
-  ['packages/*quic*/**', server('quic')],
+  ['packages/*quic*/**', [...server('quic'), 'examples/three-runtimes/**']],
   ['packages/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
   ['packages/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],

@@ -1,0 +1,21 @@
+/**
+ * Long tests of parts that rarely change. `.ci/run` leaves them out, and keeps a quick test of each part. They run in
+ * `npm run test:full`, in `npm run check` when their part has changed, and whenever the command line names them.
+ */
+export const NIGHTLY_TESTS: readonly string[] = [
+  // CI keeps playground and console.
+  'apps/playground/e2e/{accessibility,background,beyond-loopback,engines,member,simulation}.test.ts',
+  // CI keeps keys-documented, backup-documented, certificates, members and deployment-files.
+  'apps/server/e2e/{certificates,growing,pages,repair}-documented.test.ts',
+  'apps/server/e2e/{kubernetes,memory,slow-links,spiffe}.test.ts',
+  // CI keeps upgrade, databases-upgrade and quic.
+  'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
+  // The single database. CI keeps its fast tests and packages/flotilla/e2e/sqlite.test.ts.
+  'packages/sqlite/test/{beside-plain-sqlite,healing,members}.slow.test.ts',
+  // CI keeps the nemesis of tenants.
+  'tools/proof/process-nemesis/e2e/{http,nemesis}.test.ts',
+  // CI keeps simulate, the subjects of tenants and deploys, and its step `simulator`.
+  'packages/simulator/src/{abandoned-leases,elections,faults,graphs,lasting-faults,machines,slow-links}/*.slow.*',
+  'packages/simulator/src/subjects/{backup-subject,disk-subject,machine-subject,restored-copy,search-subject,subject}.slow.test.ts',
+  'tools/proof/simulate/test/engines.slow.node.test.ts',
+];

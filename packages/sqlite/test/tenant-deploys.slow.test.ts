@@ -203,7 +203,8 @@ test('the option release tells members apart, and stopping the last new member r
   const wrapped = (db: Database, ...args: [unknown]) => NOTES.commands.add(db, ...args);
   const commands = { ...NOTES.commands, add: wrapped };
   const { members, start, reports } = await tenantCluster(3, { commands, release: 'v1' });
-  const renewed = await start(0, { release: 'v2' });
+  await members[1]!.of('first', PATIENT).fill(1);
+  const renewed = await start(0, { release: 'v2', migrations: [FIRST, PHONE] });
   await renewed.ready();
   const releases = (await reports()).map(({ release }) => release!);
   expect(releases.map(({ name }) => name!).sort()).toEqual(['v1', 'v1', 'v2']);
@@ -211,4 +212,19 @@ test('the option release tells members apart, and stopping the last new member r
   const tenants = (await members[1]!.client()).machine<typeof NOTES>();
   await renewed.stop();
   expect(await Promise.all(KEYS.map((key) => tenants.of(key, PATIENT).add('a')))).toEqual(KEYS.map(() => 1));
+});
+
+test('where no replica has the release, a deploy of the same code with a new column refuses no call', async () => {
+  const commands = { ...NOTES.commands, add: (db: Database, ...args: [unknown]) => NOTES.commands.add(db, ...args) };
+  const { members, start } = await tenantCluster(2, { commands, release: 'v1', replicationFactor: 1 });
+  const { node } = members[0]!;
+  await until(
+    'each member has a group',
+    () => new Set([...node.routing().groups].flatMap(([id, { voters }]) => (id === 0 ? [] : voters))).size === 2,
+    PATIENT,
+  );
+  await members[0]!.of('first', PATIENT).fill(1);
+  const renewed = await start(1, { migrations: [FIRST, PHONE] });
+  await renewed.ready();
+  expect(await Promise.all(KEYS.map((key) => add(renewed, key, ['a'])))).toEqual(KEYS.map(() => 1));
 });

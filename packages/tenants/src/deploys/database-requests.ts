@@ -10,7 +10,7 @@ interface Addressed<Q> {
   readonly database: string | undefined;
 }
 
-type Handler<Q, A> = (question: Q) => Promise<A>;
+type Handler<Q, A> = (question: Q, from: number) => Promise<A>;
 
 /** Takes the requests between members that are about one database to the part that serves it. */
 export class DatabaseRequests {
@@ -27,11 +27,11 @@ export class DatabaseRequests {
     const handlers = (known ?? new Map<string, Handler<never, unknown>>()).set(database, handler);
     if (known !== undefined) return;
     this.#handlers.set(kind.id, handlers);
-    (servicesOf(this.#node) as MemberServices).serveRequests(addressed(kind), async (request) => {
+    (servicesOf(this.#node) as MemberServices).serveRequests(addressed(kind), async (request, from) => {
       const { question, database: name = DEFAULT_MACHINE } = request;
       const own = handlers.get(name) as Handler<Q, A> | undefined;
       if (own === undefined) throw notReady(`member ${this.#node.nodeId} has no database ${shown(name)}`);
-      return await own(question);
+      return await own(question, from.node);
     });
   }
 

@@ -42,10 +42,11 @@ export class MemberReleases {
     this.#own = own;
     this.#changed = changed;
     const { database, requests } = member;
-    requests.serve(database, ASK_RELEASE, async (ids) => {
+    requests.serve(database, ASK_RELEASE, async (ids, from) => {
       const [release, known] = [accepted(), new Set(ids)];
       const migrations = release?.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each)) ?? [];
-      const code = member.node.mayUse(FeatureLevel.codeDigests) ? release?.code : undefined;
+      const level = peersOf(member.node)?.understoodLevelOf(from) ?? 0;
+      const code = level >= FeatureLevel.codeDigests ? release?.code : undefined;
       return release && { ...release, migrations, code };
     });
     requests.serve(database, ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));

@@ -133,7 +133,8 @@ function twoSchemas(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
   const reason =
     `old tenants would end with another schema than new ones: ${cause.details.reason}. A migration does not run again ` +
     'where its earlier text has run, and going back undoes none. Put each migration that has run back as it was, and ' +
-    `make your change in a new one after them. ${ADVICE_FOR_DEVELOPERS}`;
+    'make your change in a new one after them. If tenants differ already, add a migration that rebuilds what differs. ' +
+    ADVICE_FOR_DEVELOPERS;
   return invalidConfig('migrations', reason, { cause });
 }
 

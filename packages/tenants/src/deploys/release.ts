@@ -41,7 +41,7 @@ export interface Release extends MigrationList {
   readonly name?: string | undefined;
   /**
    * Releases with the same number here have the same functions. It is a digest of the files of `module`, or else of the
-   * name. It is undefined without both, and members tell it to each other only from cluster level 10.
+   * name. It is undefined without both, and for a member of Flotilla 0.9.
    */
   readonly code?: number | undefined;
   readonly functions: readonly FunctionOutline[];

@@ -122,7 +122,7 @@ export const FeatureLevel = {
   databases: 9,
 
   // Level 10 is release 0.10.0.
-  /** A member tells the others a digest of its code, with the release of each database. */
+  /** The release of a database comes with a digest of its code. The level of the member that asks for it counts. */
   codeDigests: 10,
 } as const;
 

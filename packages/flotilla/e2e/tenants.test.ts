@@ -223,6 +223,27 @@ test('an operator finds a timer that a full tenant holds up, and drops it', asyn
   expect((await members.flotilla(`machine drop default ${id} --timer-of acme`)).code).toBe(3);
 });
 
+test('an operator lists failed timers, retries them all, and gets a report of a restore', async () => {
+  const { start, connect, output, flotilla, at } = await tenantMembers(1, 1);
+  await start(0);
+  const { tenants } = await connect();
+  await Promise.all(['a', 'b'].map((key) => tenants.of(key).refuseSoon(key)));
+  const listed = () => output('machine work default --timers');
+  await until('both have failed', async () => (await listed()).match(/timer \S+: refuse/g)?.length === 2);
+  expect(JSON.parse(await output('machine retry default --timers --json'))).toEqual({ retried: 2 });
+  const [, id] = await until(
+    'it has failed again',
+    async () => /\ta\t.* timer (\S+):/.exec(await listed()) ?? undefined,
+  );
+  await output(`backup ${at('backup')}`);
+  await output(`machine drop default ${id} --timer-of a`);
+  expect((await flotilla(`machine retry default ${id} --timer-of a`)).code).toBe(3);
+  expect(await output(`tenant copy-from ${at('backup')} a --yes`)).toContain(`set aside: timer ${id}`);
+  expect(JSON.parse(await output(`tenant copy-from ${at('backup')} a --yes --json`))).toMatchObject({
+    restored: { timerCount: 0, setAside: [{ id, command: 'refuse', args: ['a'] }], effects: [] },
+  });
+});
+
 test('below level 9, a command with an idempotency key that came during a backup does not run again after the restore', async () => {
   const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
   await start(0, { maxClusterLevel: 8 });

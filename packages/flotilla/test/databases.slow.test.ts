@@ -81,7 +81,7 @@ test('a backup has the files of its moment, though they change and their leaders
   await expect(teams.copyFrom(at('cut'), { key: 'a' })).rejects.toMatchObject({ code: 'StorageCorrupt' });
 });
 
-test('copies have no timers, a replaced tenant keeps its own, and a warning says what may be missing', async () => {
+test('a SQLite file has no timers, the tenant that it replaces keeps its own, and a warning says so', async () => {
   const { start, at } = await scene(1);
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
@@ -94,14 +94,10 @@ test('copies have no timers, a replaced tenant keeps its own, and a warning says
   };
   await teams.of('a').remind('later');
   await teams.copyTo(at('file'), { key: 'a' });
-  await pipeline(backup(await member.client()), createWriteStream(at('backup')));
-  expect([await warningsOf('file', 'trial'), await warningsOf('file', 'a'), await warningsOf('backup', 'a')]).toEqual([
+  expect([await warningsOf('file', 'trial'), await warningsOf('file', 'a')]).toEqual([
     [1, 0],
     [1, 1],
-    [0, 1],
   ]);
-  await teams.remove('a');
-  expect(await warningsOf('backup', 'a')).toEqual([1, 0]);
 });
 
 test('servers without the code of a database keep its files, also one that joins later', async () => {

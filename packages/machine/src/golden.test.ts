@@ -168,7 +168,8 @@ test('instances and timers keep their keys', () => {
     '_machine/{a%7B}',
     '_machine/hall/{%}/timer/00000000010-00000000z',
   ]);
-  expect(timerIdOf(36, 35, 2)).toBe('00000000010-00000000z-2');
+  expect(timerIdOf(36, 35, { version: 2 })).toBe('00000000010-00000000z-2');
+  expect(timerIdOf(36, 35, { version: 2, argumentsTaken: 3 })).toBe('00000000010-00000000z.3-2');
 });
 
 test('the key of a trace, the call that removes, and the error of a stale run at level 4 stay as they are', () => {

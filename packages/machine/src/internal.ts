@@ -9,7 +9,8 @@ export { groupsOfMachine, machineHandlerOf, storesOfMachines } from './stores.js
 export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
-export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
+export { type ChangeEntry, decodeEntry, type Put } from './instance/change-entry.js';
+export { parametersInText, treeOfFunction } from './instance/parameters.js';
 export { runContext } from './instance/run-context.js';
 export { decodeValue, encodeForMember, isEqual } from '@flotilla/machine-format/internal';
 export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing.js';
@@ -24,6 +25,13 @@ export { digestOf } from './replica/followed-results.js';
 export { LongPolls, pauseAfter, type Poll, type Round } from './replica/long-polls.js';
 export { type CommandOrigin, OrderBook, type OrderFacts, type RecordedOrders } from './databases/order-book.js';
 export type { RanBatch, RanCall } from './databases/replayed-code.js';
+export {
+  decodeSavedWork,
+  encodeKeys,
+  type RestoreOutcome,
+  restoreReportOf,
+  SAVED_WORK_BYTES_MAX,
+} from './databases/saved-work.js';
 export { deleteWork, writerOfWork } from './databases/stored-work.js';
 export type { TenantQueue, TenantRoute } from './databases/tenant-route.js';
 export type { Replayed, TenantWork } from './databases/tenant-work.js';

@@ -49,8 +49,9 @@ export {
 export { type OwnDatabase, ownTenants } from './own-tenants.js';
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
 export { checkTenantKey, databaseOf, decodeRecord, headOfTenant, NO_KEY, publicKeyOf } from './format/tenant-record.js';
-export { copyOfTenant, replaceTenant } from './orders/tenant-orders.js';
+export { copyOfTenant, replaceTenant, type SourceFile } from './orders/tenant-orders.js';
 export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './orders/tenant-rows.js';
+export { restoreFromBackup } from './orders/restore-from-backup.js';
 export { setsTimers, timerWarning } from './orders/missing-timers.js';
 export { vacuumTenant } from './orders/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-facts.js';

@@ -2,6 +2,7 @@ import { decode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
+import { SAVED_WORK_BYTES_MAX } from '@flotilla/machine/internal';
 import {
   encodeReply,
   failureOutcome,
@@ -24,7 +25,7 @@ import { instanceOf } from './leader/prepared-tenant.js';
 import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
-import { NOT_AN_ORDER, WRITE_ORDER } from './orders/order-formats.js';
+import { BELOW_LEVEL, NOT_AN_ORDER, WRITE_ORDER } from './orders/order-formats.js';
 import type { DatabaseMember } from './tenant-member.js';
 
 export interface RequestParts {
@@ -211,9 +212,12 @@ export class TenantRequests {
     const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
     if (order.kind === 'vacuum') return queues.write(address, { request: endingOnce(request), task: order });
     const { id } = order;
-    const reply = (isKnown: boolean): void => request.answer(okResult(resultOf([returned(isKnown)])));
+    const reply = (outcome: boolean | string): void => request.answer(okResult(resultOf([returned(outcome)])));
     if (order.kind === 'upload') return reply(uploads.add(id, order.offset, order.bytes));
-    const path = uploads.take(id, order.size);
+    const isRestore = order.kind === 'restore';
+    if (isRestore && !this.#parts.runs.work.mayRestore()) return reply(BELOW_LEVEL);
+    const savedWork = isRestore ? uploads.read(order.workId, order.workSize, SAVED_WORK_BYTES_MAX) : undefined;
+    const path = isRestore && savedWork === undefined ? undefined : uploads.take(id, order.size);
     if (path === undefined) {
       // An earlier attempt may have been applied.
       const answer = (): void => {
@@ -223,11 +227,14 @@ export class TenantRequests {
       };
       return void this.#parts.runs.prepare(address, true).then(answer, request.fail);
     }
-    const ending = endingOnce(request, () => uploads.forget(id));
+    const ending = endingOnce(request, () => {
+      uploads.forget(id);
+      if (isRestore) uploads.forget(order.workId);
+    });
     try {
       queues.write(address, {
         request: ending,
-        task: { kind: 'replace', path, baseline: order.baseline },
+        task: { kind: 'replace', path, baseline: isRestore ? 0 : order.baseline, savedWork },
         given: this.#parts.deploys.newest,
       });
     } catch (error) {

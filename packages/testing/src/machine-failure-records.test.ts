@@ -104,11 +104,11 @@ test('failed work stays and warns, and only that of a removed instance expires, 
     await cluster.remove('removed');
     await cluster.client.put('_machine/{damaged}', 'no head');
     const { id } = (await allOf(cluster.machine().listWork())).at(-1)!;
-    expect(await pass(29)).toEqual([3, 3, 1]);
+    expect(await pass(29)).toEqual([4, 4, 1]);
     vi.mocked(console.error).mockClear();
-    expect(await pass(2)).toEqual([3, 3, 0]);
+    expect(await pass(2)).toEqual([4, 4, 0]);
     expect(vi.mocked(console.error).mock.calls.filter((parts) => String(parts).includes(id))).toHaveLength(1);
-    expect(await report()).toMatchObject({ outbox: [{ state: 'failed', items: 2 }] });
+    expect(await report()).toMatchObject({ outbox: [{ state: 'failed', items: 4 }] });
   }));
 
 test('an erasure names the failed work of a removed instance, until that is dropped', () =>

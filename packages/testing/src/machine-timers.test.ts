@@ -123,12 +123,10 @@ test('a timer that throws is reported once and leaves a trace, of which the last
   );
 });
 
-const { pad: _, ...withoutPad } = alarm.commands;
 const nextVersion = (migrate: (old: StateOf<typeof alarm>) => StateOf<typeof alarm>) =>
   defineMachine({ previous: alarm, migrate, initial: alarm.initial, commands: alarm.commands, queries: alarm.queries });
 
 test.each<[string, AnyMachine]>([
-  ['has no command "pad"', defineMachine({ initial: alarm.initial, commands: withoutPad })],
   ['migrate throws', nextVersion(() => JSON.parse('secret') as never)],
   ['a function cannot be stored', nextVersion((old) => ({ ...old, padding: String as never }))],
 ])(

@@ -10,7 +10,8 @@ import { NotFound } from '../errors/exit-code.js';
 import { json, line, stdoutDrained } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
-type WorkOptions = ConnectionOptions & Pick<ListWorkOptions, 'state' | 'prefix'> & { readonly timerOf?: string | true };
+type WorkOptions = ConnectionOptions &
+  Pick<ListWorkOptions, 'state' | 'prefix'> & { readonly timerOf?: string | true; readonly timers?: boolean };
 
 type Selected = Pick<WorkItem, 'key' | 'id'>;
 
@@ -22,20 +23,25 @@ const PREFIX_HELP = 'only of the instances whose keys begin like this';
 export function workCommands(): Command[] {
   return [
     listCommand(),
-    orderCommand('retry', 'retried', 'run effects or messages now that pause, are parked, or have failed'),
-    orderCommand('drop', 'dropped', 'end effects or messages, and run their failed commands').option(
-      '--timer-of [key]',
-      'the id is that of a timer of this instance, from flotilla machine show',
+    orderCommand(
+      'retry',
+      'retried',
+      'run failed timers now, or effects or messages that pause, are parked, or have failed',
     ),
+    orderCommand('drop', 'dropped', 'delete timers, or end effects or messages and run their failed commands'),
   ];
 }
 
 function listCommand(): Command {
-  return clusterCommand('work', 'print the effects and messages that wait, are parked, or have failed, one per line')
+  return clusterCommand(
+    'work',
+    'print the failed timers, and the effects and messages that wait, are parked, or have failed',
+  )
     .argument('[machine]', `${MACHINE_HELP} (default: all machines)`)
     .addOption(
       new Option('--state <state>', 'only those in this state (default: all but handled)').choices(WORK_STATES),
     )
+    .option('--timers', 'only the timers that have failed or are set aside')
     .option('--prefix <text>', PREFIX_HELP)
     .action((machine: string | undefined, options: WorkOptions) =>
       withClient(options, async (client) => {
@@ -54,21 +60,23 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     .argument('<machine>', MACHINE_HELP)
     .argument('[id]', 'the id of one, from flotilla machine work')
     .addOption(new Option('--state <state>', 'all in this state, in place of an id').choices(states))
+    .option('--timers', 'all timers that have failed or are set aside, in place of an id')
     .option('--prefix <text>', PREFIX_HELP)
+    .option('--timer-of [key]', 'the id is that of a timer of this instance, from flotilla machine work or show')
     .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
-      if ((id === undefined) === (options.state === undefined))
-        throw invalidArgument('id', 'give either an id or --state');
+      if ((id === undefined) === (options.state === undefined && options.timers !== true))
+        throw invalidArgument('id', 'give either an id, or --state or --timers');
       const { timerOf } = options;
       if (timerOf !== undefined && id === undefined) throw invalidArgument('--timer-of', 'needs the id of a timer');
       const count = await withClient(options, async (client) => {
         const instances = client.machine(machine);
         if (timerOf !== undefined)
-          return Number(await instances.dropWork(timerOf === true ? undefined : timerOf, id as string));
+          return Number(await instances[`${order}Work`](timerOf === true ? undefined : timerOf, id as string));
         const items = await selected(workIn(client, machine, options), id);
         return orderAll(items, (item) => instances[`${order}Work`](item.key, item.id));
       });
       if (id !== undefined && count === 0) {
-        const [what, where] = timerOf === undefined ? ['effect or message', 'work'] : ['timer', 'show'];
+        const [what, where] = timerOf === undefined ? ['failed timer, effect or message', 'work'] : ['timer', 'show'];
         throw new NotFound(
           `the machine "${machine}" has no ${what} "${id}" to ${order}; see flotilla machine ${where}`,
         );
@@ -96,18 +104,21 @@ export async function orderAll(
 /** The list is read first. Otherwise a retried item that fails again would come up a second time. */
 async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Selected[]> {
   const all = [];
-  for await (const { key, id } of work) {
-    if (id === only) return [{ key, id }];
-    if (only === undefined) all.push({ key, id });
+  for await (const { key, id, dueAtMs } of work) {
+    if (id === only && dueAtMs === undefined) return [{ key, id }];
+    if (id === (only ?? id)) all.push({ key, id });
   }
+  if (only !== undefined && all.length > 1)
+    throw invalidArgument('id', `${all.length} instances have a timer with this id; name one with --timer-of KEY`);
   return all;
 }
 
-function workIn(
+async function* workIn(
   client: FlotillaClient,
   machine: string | undefined,
-  { state, prefix = '' }: WorkOptions,
+  { state, prefix = '', timers = false }: WorkOptions,
 ): AsyncIterable<WorkItem> {
   const options = { prefix, ...(state !== undefined && { state }) };
-  return machine === undefined ? listWork(client, undefined, options) : client.machine(machine).listWork(options);
+  const work = machine === undefined ? listWork(client, undefined, options) : client.machine(machine).listWork(options);
+  for await (const item of work) if (!timers || item.isCommand === true) yield item;
 }

@@ -16,7 +16,7 @@ import { migrateAll } from './migrate-all.js';
 export function machineCommand(): Command {
   return commandGroup(
     'machine',
-    'inspect, search and migrate typed machines, and retry or drop their effects and messages',
+    'inspect, search and migrate typed machines, and retry or drop their timers, effects and messages',
     [...listingCommands(), showCommand(), migrateCommand(), ...workCommands()],
   );
 }

@@ -4,6 +4,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
+import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { databaseTotals, idAndName, nodeNames, reportsOf, type tenantTotals } from '@flotilla/node/internal/health';
 import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
@@ -25,6 +26,7 @@ import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
+import { restoreLines } from './machine-text.js';
 import { migrateAll } from './migrate-all.js';
 
 const KEY_HELP = 'the key of the tenant, if it has one';
@@ -147,7 +149,7 @@ function copyFromCommand(): Command {
           const key = checkTenantKey(given, database);
           const replaced = (await factsOfTenant(client, key)) !== undefined;
           if (replaced && !(await confirmed(`Replace ${tenantName(key)}?`, options))) return;
-          const { bytes, warning } = await copyFileToTenant(
+          const { bytes, warning, report } = await copyFileToTenant(
             callerPartsOf(client),
             key,
             {
@@ -160,9 +162,14 @@ function copyFromCommand(): Command {
             { signal: interruption() },
           );
           if (warning !== undefined) warn(printable(warning));
-          printResult(options, { file, key: given ?? null, bytes, replaced, warning }, [
-            `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
-          ]);
+          printResult(
+            options,
+            { file, key: given ?? null, bytes, replaced, warning, ...(report && { restored: jsonFormOf(report) }) },
+            [
+              `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
+              ...(report === undefined ? [] : restoreLines(report)),
+            ],
+          );
         }),
     );
 }

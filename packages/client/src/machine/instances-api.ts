@@ -82,15 +82,15 @@ export interface ListInstancesOptions extends InstanceOptions {
   readonly prefix?: string;
 }
 
-/** An effect or a message, with the instance that ordered it. That may have been removed since. */
+/** An effect, a message or a failed timer, with the instance that ordered it. That may have been removed since. */
 export interface WorkItem extends OutboxItem {
   readonly machine: string;
   readonly key: string | undefined;
   /**
    * - `waiting`: it is queued, runs, or pauses between attempts.
    * - `parked`: the members that ran the effect kept dying, so it waits for an operator.
-   * - `failed`: it has failed for good, and no command was told; or its `done` or `failed` has thrown. It can be
-   *   retried.
+   * - `failed`: it has failed for good, and no command was told; or it is a timer, a `done` or a `failed` that has
+   *   thrown or was set aside. It can be retried.
    * - `handled`: it has failed for good, and its `failed` command was told. It cannot be retried.
    */
   readonly state: 'waiting' | 'parked' | 'failed' | 'handled';
@@ -178,11 +178,11 @@ export interface Instances<M extends MachineTypes> {
   migrateAll(options?: MigrateAllOptions): Promise<MigrationProgress>;
   /** The state, timers, effects and messages of an instance; undefined if it does not exist. */
   show(key?: string, options?: InstanceOptions): Promise<InstanceReport<ReturnType<M['initial']>> | undefined>;
-  /** Yields the effects and messages that wait, are parked or have failed, of all instances, also of removed ones. */
+  /** Yields the failed timers of all instances, and their effects and messages that wait, are parked or have failed. */
   listWork(options?: ListWorkOptions): AsyncIterable<WorkItem>;
   /**
-   * Runs an effect or a message now that pauses, is parked or has failed. A failed effect keeps its id, and gets its
-   * `attempts` anew. Resolves to whether the item was found. No token allows it.
+   * Runs a failed timer now, or an effect or a message that pauses, is parked or has failed. Timers and effects keep
+   * their ids, and an effect gets its `attempts` anew. Resolves to whether the item was found. No token allows it.
    */
   retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**

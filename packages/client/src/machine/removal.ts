@@ -2,6 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, deleteRangeOperation, encodeBatch, prefixRange } from '@flotilla/protocol/internal';
 import {
+  AWAITED_PREFIX,
   isRefusedForTenants,
   REMOVAL,
   returned,
@@ -35,13 +36,14 @@ export function removalBy({ client, sender }: CallerParts): Send {
   };
 }
 
-/** Resolves to whether the instance existed, or to undefined if it has timers. */
+/** Resolves to whether the instance existed, or to undefined if it may have timers. */
 function deleteIfWithoutTimers(sender: Caller, headKey: string, options: CallOptions): Promise<boolean | undefined> {
   const key = utf8Encode(headKey);
-  const timers = prefixRange(utf8Encode(headKey + TIMER_PREFIX));
+  // A timer that has failed lies in the mailbox, and has only its mark here.
+  const timers = [TIMER_PREFIX, AWAITED_PREFIX].map((prefix) => prefixRange(utf8Encode(headKey + prefix)));
   const operation = {
     kind: 'txn',
-    compares: [{ ...timers, target: 'version', relation: 'equal', operand: 0 }],
+    compares: timers.map((range) => ({ ...range, target: 'version', relation: 'equal', operand: 0 }) as const),
     success: [deleteRangeOperation(prefixRange(key))],
     failure: [],
   } as const;

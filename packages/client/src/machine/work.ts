@@ -1,4 +1,4 @@
-// The effects and messages of all instances, for operators.
+// The failed timers, effects and messages of all instances, for operators.
 import { utf8Encode } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
 import {

@@ -20,6 +20,8 @@ export interface OutboxItem {
   readonly failures: number;
   readonly retryAtMs?: number;
   readonly error?: Failure;
+  /** Set for a timer. */
+  readonly isCommand?: boolean;
 }
 
 export function callText(name: string, args: OutboxItem['args']): string {

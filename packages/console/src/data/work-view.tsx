@@ -14,7 +14,7 @@ interface WorkItem extends OutboxItem {
   readonly state: (typeof STATES)[number];
 }
 
-/** The effects and messages of all instances that wait, are parked, or have failed. */
+/** The failed timers of all instances, and the effects and messages that wait, are parked, or have failed. */
 export function WorkView({ api }: { readonly api: ApiReader }): VNode {
   const read = async (
     { machine, prefix, state }: Search,
@@ -30,12 +30,12 @@ export function WorkView({ api }: { readonly api: ApiReader }): VNode {
       <Table of="texts" titles={['Work', 'Instance', 'State', 'Ordered', 'Last error']} rows={items.map(cellsOf)} />
       <p class="note">
         The console only reads. <code>flotilla machine retry</code> and <code>flotilla machine drop</code> take the id
-        of an item.
+        of an item, or <code>--timers</code> for all timers of a machine.
       </p>
     </>
   );
   return (
-    <Listing read={read} show={show} ifEmpty="No such effects or messages.">
+    <Listing read={read} show={show} ifEmpty="No such timers, effects or messages.">
       <Field label="Machine" name="machine" placeholder="all machines" />
       <Field label="Prefix" name="prefix" placeholder="all keys" />
       <label>
@@ -57,7 +57,9 @@ function cellsOf(item: WorkItem): ComponentChildren[] {
   return [
     <div>
       <StoredText text={itemText(item)} />
-      <p class="note id">id {id}</p>
+      <p class="note id">
+        {item.isCommand === true ? 'timer' : 'id'} {id}
+      </p>
     </div>,
     <div>
       <span class="note">{machine}</span> {key === null ? null : <StoredText text={key} />}

@@ -17,7 +17,7 @@ const ITEM = v.looseObject({
   key: v.nullable(v.string()),
   state: v.picklist(WORK_STATES),
   id: v.string(),
-  name: described(v.string(), 'The effect, or the command of the receiver.'),
+  name: described(v.string(), 'The effect, or the command of the timer or the receiver.'),
   createdAtMs: v.number(),
   failures: integer(0),
 });
@@ -27,7 +27,7 @@ export const WORK_ROUTES: readonly Route[] = [
     id: 'work',
     method: 'GET',
     path: '/v1/work',
-    summary: 'Lists the effects and messages of typed machines that wait, are parked, or have failed.',
+    summary: 'Lists failed timers, and the effects and messages that wait, are parked, or have failed.',
     input: v.strictObject({
       machine: optional(MACHINE, 'Default: all machines.'),
       state: optional(v.picklist(WORK_STATES), 'Default: all but handled.'),
@@ -46,7 +46,10 @@ export const WORK_ROUTES: readonly Route[] = [
       return jsonReply({ items, more: false });
     },
   }),
-  orderRoute('retry', 'Runs an effect or a message now that pauses, is parked, or has failed. No token allows it.'),
+  orderRoute(
+    'retry',
+    'Runs a failed timer now, or an effect or a message that pauses, is parked, or has failed. No token allows it.',
+  ),
   orderRoute(
     'drop',
     'Ends an effect or a message, and runs its failed command. Or cancels a timer. No token allows it.',

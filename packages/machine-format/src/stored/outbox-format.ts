@@ -20,9 +20,9 @@ export interface Failure {
   readonly to?: { readonly machine: string; readonly key: string | undefined };
 }
 
-/** An effect or a message. */
+/** An effect, a message, or a timer that has failed. */
 export interface OutboxItem {
-  /** What `this.effect` or `this.send` returned. */
+  /** What `this.effect`, `this.send` or `this.schedule` returned. */
   readonly id: string;
   /** The effect, or the command of the receiver. */
   readonly name: string;
@@ -30,7 +30,7 @@ export interface OutboxItem {
   readonly args: readonly unknown[] | undefined;
   /** The receiver of a message; undefined for an effect. */
   readonly to?: { readonly machine: string; readonly key: string | undefined };
-  /** When its command ran, in ms since 1970. */
+  /** When its command ran, in ms since 1970. With `isCommand`, when that has failed. */
   readonly createdAtMs: number;
   /** The version of the machine in which its command ran. Undefined if release 0.5 stored it. */
   readonly version?: number | undefined;
@@ -52,8 +52,12 @@ export interface OutboxItem {
   readonly parked?: boolean;
   /** When it failed for good, in ms since 1970. If its instance is removed, it is deleted 30 days later. */
   readonly failedAtMs?: number | undefined;
-  /** Set if the work itself has ended, and its `done` or `failed` threw. `name` and `args` are then that command's. */
+  /** Set for a timer that has failed, also for that of a `done` or `failed`. `name` and `args` are its command's. */
   readonly isCommand?: boolean;
+  /** Set for a timer of `this.schedule`: when it was due, in ms since 1970. */
+  readonly dueAtMs?: number;
+  /** Set for a timer whose command, or a parameter of it, is missing. It runs by itself once that code is back. */
+  readonly awaitsCode?: boolean | undefined;
 }
 
 /** An item with what only members need. Release 0.5 ignores the fields that it does not know, and keeps them. */
@@ -74,6 +78,13 @@ export interface StoredOutboxItem extends OutboxItem {
   readonly isMarked?: boolean;
   /** With `isCommand`. See `CommandContext.resultLost`. */
   readonly resultLost?: boolean;
+  /**
+   * How many of the arguments had a parameter in the code that ordered the work. Code with fewer parameters must not
+   * run it. The other two say that of its `done` and `failed`. All are missing from release 0.9 and earlier.
+   */
+  readonly argumentsTaken?: number | undefined;
+  readonly takenByDone?: number;
+  readonly takenByFailed?: number;
   /** See `Call.trace`. */
   readonly trace?: string | undefined;
 }
@@ -88,6 +99,8 @@ export const OUTBOX_PREFIX = '~/out/';
 export const RECEIPT_PREFIX: `~${typeof RECEIPTS_FOLDER}` = '~/got/';
 /** Begins the suffixes of the items that have failed without a command to hear of it. An operator can retry them. */
 export const FAILED_PREFIX = '~/failed/';
+/** Among those, it begins the suffixes of the timers of `this.schedule`. The timer's id follows. */
+export const KEPT_TIMER_PREFIX = '~/failed/timer-';
 
 /** The key for a suffix, given that of the instance's head. */
 export function keyWithSuffix(head: string, suffix: string): string {
@@ -119,6 +132,9 @@ const PRIVATE_FIELDS = [
   'dropped',
   'isMarked',
   'resultLost',
+  'argumentsTaken',
+  'takenByDone',
+  'takenByFailed',
   'trace',
 ] as const;
 

@@ -31,13 +31,19 @@ export interface EndedWork {
   readonly resultLost: boolean;
 }
 
-/**
- * The last two are in the id, where earlier releases ignore them.
- *
- * @param version That of the machine which wrote the arguments
- */
-export function timerIdOf(atMs: number, number: number, version?: number, work?: EndedWork): string {
-  const id = `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
+/** What the id of a timer says beside its time. Earlier releases ignore what they do not know of it. */
+export interface TimerNotes {
+  /** That of the machine which wrote the arguments. */
+  readonly version?: number | undefined;
+  /** See `StoredOutboxItem.argumentsTaken`. */
+  readonly argumentsTaken?: number | undefined;
+  readonly work?: EndedWork;
+}
+
+export function timerIdOf(atMs: number, number: number, notes: TimerNotes = {}): string {
+  const { version, argumentsTaken = 0, work } = notes;
+  const order = `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
+  const id = argumentsTaken > 0 ? `${order}.${argumentsTaken}` : order;
   if (work !== undefined) return `${id}-${version ?? 0}-${work.id}${work.resultLost ? '-lost' : ''}`;
   return version === undefined ? id : `${id}-${version}`;
 }
@@ -45,6 +51,11 @@ export function timerIdOf(atMs: number, number: number, version?: number, work?:
 /** Undefined for a timer of release 0.5 or earlier. */
 export function versionOfTimer(id: string): number | undefined {
   return Number(id.split('-')[2]) || undefined;
+}
+
+/** See `TimerNotes`. It is 0 for a timer of release 0.9 or earlier. */
+export function takenByTimer(id: string): number {
+  return Number(/\.(\d+)/.exec(id)?.[1] ?? 0);
 }
 
 /** Undefined for a timer of `this.schedule`, and for one of release 0.7 or earlier. */

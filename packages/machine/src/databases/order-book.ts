@@ -43,6 +43,8 @@ export interface RecordedOrders {
   readonly orders: readonly Order[];
   /** What `cancel` has assumed about ids that the facts lack. The run counts only if all of it is true. */
   readonly guesses: ReadonlyMap<string, boolean>;
+  /** The timers for which commands of the batch have run, and which later ones have tried to cancel. */
+  readonly cancelledAfterRun: ReadonlySet<string>;
 }
 
 /** Why a command runs, if no caller has asked for it. */
@@ -80,6 +82,9 @@ export function carryOut({ method, args, id }: Order, context: CommandContext): 
 export class OrderBook implements RecordedOrders {
   readonly orders: Order[] = [];
   readonly guesses: Map<string, boolean> = new Map();
+  readonly cancelledAfterRun: Set<string> = new Set();
+  /** The index of the command that has run for each timer. */
+  readonly #callsOfTimers = new Map<string, number>();
   readonly #facts: OrderFacts;
   readonly #commands: AnyMachine['commands'];
   readonly #runtime: Pick<Runtime, 'randomBytes'>;
@@ -112,7 +117,10 @@ export class OrderBook implements RecordedOrders {
   begin(call: number, { sender, dueTimer }: CommandOrigin = {}): OrderContext {
     const [now, bytesBefore] = [timeOfCommand(this.#facts.nowMs, dueTimer), this.#bytes];
     this.#running = call;
-    if (dueTimer !== undefined) this.#changed.set(dueTimer, false);
+    if (dueTimer !== undefined) {
+      this.#changed.set(dueTimer, false);
+      this.#callsOfTimers.set(dueTimer, call);
+    }
     const order = (method: Method, args: unknown[]): never => {
       if (this.#running !== call) throw invalidArgument('db', 'can be used only until its command or query returns');
       checkSize('the orders of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
@@ -149,6 +157,7 @@ export class OrderBook implements RecordedOrders {
   #record(call: number, method: Method, given: unknown[], now: number): unknown {
     const made = this.#checkedContext(now)[method](...given);
     const id = (method === 'cancel' ? given[0] : made) as string | undefined;
+    if (id !== undefined && (this.#callsOfTimers.get(id) ?? call) < call) this.cancelledAfterRun.add(id);
     if (method === 'cancel' && (id === undefined || !this.#isWaiting(id))) return false;
     const args = encodeValue(given, 'arguments');
     this.orders.push({ call, method, args, id: id ?? '' });

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type InstanceState, isReturned, settle } from '@flotilla/machine-format/internal';
+import { type InstanceState, isReturned, settle, takenByTimer } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { NO_VALUES, type IndexValues } from '../indexes/index-code.js';
@@ -22,6 +22,8 @@ export interface RanBatch {
   readonly calls: readonly RanCall[];
   /** That of its facts. */
   readonly nowMs: number;
+  /** See `RecordedOrders`. */
+  readonly cancelledAfterRun?: ReadonlySet<string> | undefined;
 }
 
 /** Stands in for the code of a typed machine. Each command does what its SQL has recorded. */
@@ -55,6 +57,11 @@ export class ReplayedCode implements CommandCode {
     return true;
   }
 
+  /** The leader has looked at that before it ran the SQL. */
+  missingFor(): undefined {
+    return undefined;
+  }
+
   indexValuesOf(): IndexValues {
     return NO_VALUES;
   }
@@ -75,7 +82,8 @@ export class ReplayedCode implements CommandCode {
     let id = '';
     const now = timeOfCommand(this.#batch.nowMs, circumstances.dueTimer);
     const post = { ...circumstances.post, newId: () => id };
-    const { context, actions } = runContext({ ...circumstances, now, post }, this.#machine);
+    const takenByNextTimer = (): number => takenByTimer(id);
+    const { context, actions } = runContext({ ...circumstances, now, post, takenByNextTimer }, this.#machine);
     for (const order of orders) {
       ({ id } = order);
       carryOut(order, context);

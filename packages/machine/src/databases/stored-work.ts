@@ -3,12 +3,15 @@ import type { KvStore } from '@flotilla/kv';
 import {
   decodeHead,
   END_SUFFIX,
+  FAILED_PREFIX,
   type Head,
+  intactOutboxItem,
+  keyWithSuffix,
   NO_HEAD,
   TENANT_HEAD_FORMAT,
   WORK_SUFFIX,
 } from '@flotilla/machine-format/internal';
-import { type ChangeEntry, decodeEntry, encodeEntry } from '../instance/change-entry.js';
+import { type ChangeEntry, decodeEntry, emptyEntry, encodeEntry } from '../instance/change-entry.js';
 import { deleteKeys, lacksKeysFor, writeKeys } from '../instance/stored-instance.js';
 
 /**
@@ -27,6 +30,27 @@ export function workHeadIn(store: KvStore, key: string): Head {
   return stored === undefined ? FIRST_HEAD : decodeHead(stored.value, stored.mod);
 }
 
+/** What follows the prefix in each suffix of a tenant's keys that has it. */
+export function endsOfKeys(store: KvStore, stored: string, prefix: string): string[] {
+  const [first, ends] = [keyWithSuffix(stored, prefix), [] as string[]];
+  for (const [key] of store.ascending(first, 'live')) {
+    if (!key.startsWith(first)) break;
+    ends.push(key.slice(first.length));
+  }
+  return ends;
+}
+
+/** The ids of all timers that a tenant keeps as failed work, by their keys in the store. */
+export function keptCommandsIn(store: KvStore, stored: string): ReadonlyMap<string, string> {
+  const keys = endsOfKeys(store, stored, FAILED_PREFIX).map((end) => keyWithSuffix(stored, FAILED_PREFIX + end));
+  return new Map(
+    keys.flatMap((key) => {
+      const item = intactOutboxItem(store.latest(key)?.value);
+      return item?.isCommand === true ? [[key, item.id]] : [];
+    }),
+  );
+}
+
 /** The part of a tenant's entry that changes its keys. The entry of its file decides about a removal. */
 export function encodeWork(entry: ChangeEntry): Uint8Array {
   const puts = entry.puts.map((put) => (put.suffix === '' ? { ...put, suffix: WORK_SUFFIX } : put));
@@ -41,7 +65,15 @@ export function encodeWork(entry: ChangeEntry): Uint8Array {
 export function writerOfWork(store: KvStore, key: string, work: Uint8Array): (() => void) | undefined {
   const entry = decodeEntry(work);
   const isStale = workHeadIn(store, key).id !== entry.baseId || lacksKeysFor(store, key, entry);
-  return isStale ? undefined : () => writeKeys(store, key, entry);
+  return isStale ? undefined : () => (entry.removesInstance ? replaceKeys : writeKeys)(store, key, entry);
+}
+
+/** From cluster level 10. Each staged key has further keys to write. See `restoredWork`. */
+function replaceKeys(store: KvStore, key: string, entry: ChangeEntry): void {
+  const staged = entry.staged.map((suffix) => decodeEntry(store.latest(key + suffix)?.value.slice() as Uint8Array));
+  deleteWork(store, key);
+  for (const kept of keptCommandsIn(store, key).keys()) store.delete(kept);
+  for (const { puts } of [...staged, entry]) writeKeys(store, key, { ...emptyEntry(0), puts });
 }
 
 /** Deletes the timers of a tenant that is removed, and all its other keys but its record and its mailbox. */

@@ -1,4 +1,4 @@
-import type { InstanceOptions } from '@flotilla/client';
+import type { InstanceOptions, OutboxItem, ScheduledCommand } from '@flotilla/client';
 
 /** Options for `copyTo`. The timeout is for each step. */
 export interface CopyToOptions extends InstanceOptions {
@@ -14,6 +14,21 @@ export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'> {
   readonly sourceKey?: string | undefined;
 }
 
+/** What has become of the timers and effects of a tenant that was restored from a backup. */
+export interface RestoreReport {
+  /** When the backup was begun, in ms since 1970. */
+  readonly backupAtMs: number;
+  /** The timers that wait again. A copy under another key gets none. */
+  readonly timerCount: number;
+  /**
+   * The timers that were due or had failed, and so may have run since the backup. They are failed work now: give
+   * their ids to `retryWork` or `dropWork`.
+   */
+  readonly setAside: readonly ScheduledCommand[];
+  /** The effects that were under way at the backup. The rows never hear of those that have ended since. */
+  readonly effects: readonly (OutboxItem & { readonly hasEnded: boolean })[];
+}
+
 /** What a member does with the files of tenants. */
 export interface TenantCopies {
   /**
@@ -23,9 +38,9 @@ export interface TenantCopies {
   copyTo(path: string, options?: CopyToOptions): Promise<void>;
   /**
    * Creates a tenant from a SQLite file or from a backup, or replaces it in one step. The migrations that it lacks run
-   * first.
+   * first. A backup also replaces its timers, and gives a report. A SQLite file leaves them as they are.
    */
-  copyFrom(path: string, options?: CopyFromOptions): Promise<void>;
+  copyFrom(path: string, options?: CopyFromOptions): Promise<RestoreReport | undefined>;
   /**
    * Gives the free pages of a tenant back to the disks, and resolves to its size before and after. Its calls wait
    * meanwhile. Rejects with InvalidArgument if it does not exist.

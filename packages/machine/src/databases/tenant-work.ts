@@ -9,6 +9,7 @@ import {
   absentState,
   type Head,
   isReturned,
+  KEPT_TIMER_PREFIX,
   keyWithSuffix,
   stateOf,
   type Steps,
@@ -18,7 +19,7 @@ import { ANY_VERSION, type AttemptName, type Call, FeatureLevel } from '@flotill
 import type { AnyMachine } from '../define-machine.js';
 import { timeAfter } from '../instance/instance-time.js';
 import { PendingChanges } from '../instance/pending-changes.js';
-import { BatchRunner, type Message, type MessagesRun, type Plan } from '../leader/batch-runner.js';
+import { BATCH_BYTES, BatchRunner, type Message, type MessagesRun, type Plan } from '../leader/batch-runner.js';
 import { EntryWriter } from '../leader/entry-writer.js';
 import { changedKeysOf, type Pipeline, proposedKey } from '../leader/pipelines.js';
 import type { ProposerParts } from '../leader/proposer.js';
@@ -28,11 +29,14 @@ import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import { EFFECT_PREFIX, isItemId } from '../outbox/outgoing.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { workOrderOf } from '../outbox/work-orders.js';
+import { neededBy, setAside, suffixesOfKeptTimer } from '../timers/kept-timers.js';
 import { storedTimers } from '../timers/timer-index.js';
-import type { TimersRun } from '../timers/timer-keeper.js';
+import type { FailedTimerWork, TimersRun } from '../timers/timer-keeper.js';
 import type { OrderFacts } from './order-book.js';
 import { type RanBatch, type RanCall, ReplayedCode } from './replayed-code.js';
-import { encodeWork, FIRST_HEAD, isTenantAt, workHeadIn } from './stored-work.js';
+import { type RestoredWork, restoredWork } from './restored-work.js';
+import { decodeSavedWork } from './saved-work.js';
+import { encodeWork, endsOfKeys, FIRST_HEAD, isTenantAt, workHeadIn } from './stored-work.js';
 
 /** A change of a tenant's keys. */
 export interface WorkChange<T> {
@@ -57,6 +61,8 @@ export interface RanRequest {
 
 const NOTHING_WAITS: ReadonlyMap<string, boolean> = new Map();
 const ID_BYTES = 16;
+/** A full quota must not keep an operator from restoring a tenant with a few timers. */
+const RESTORED_AT_FULL_QUOTA_BYTES = 64 * 1_024;
 /** Half of what the digits of an id hold. */
 const TIMER_NUMBER_BY_TIME_MAX = 36 ** 9 / 2;
 
@@ -80,6 +86,7 @@ export class TenantWork {
         newId: this.#newItemId,
         runner: parts.runner,
         checkReceiver: (...message) => parts.machines.checkReceiver(...message),
+        parametersOf: (...command) => parts.machines.parametersOf(...command),
       },
     });
     const random = new ByteReader(parts.runtime.randomBytes(8));
@@ -115,11 +122,18 @@ export class TenantWork {
   ): OrderFacts | undefined {
     let effects: ReadonlySet<string> | undefined;
     const effectIds = (): ReadonlySet<string> => (effects ??= effectsIn(store, address.stored));
+    const has = (suffix: string): boolean => store.latest(keyWithSuffix(address.stored, suffix)) !== undefined;
     const isWaiting = (id: string): boolean =>
-      store.latest(address.stored + TIMER_PREFIX + id) !== undefined || (isItemId(id) && effectIds().has(id));
+      isItemId(id) ? effectIds().has(id) : has(TIMER_PREFIX + id) || suffixesOfKeptTimer(id).every(has);
     if ([...guesses].every(([id, guess]) => isWaiting(id) === guess)) return undefined;
     const knowsAll = facts.waiting.size > 0;
-    const ids = knowsAll ? [...storedTimers(store, address.stored), ...effectIds()] : [...guesses.keys()];
+    const ids = knowsAll
+      ? [
+          ...storedTimers(store, address.stored),
+          ...endsOfKeys(store, address.stored, KEPT_TIMER_PREFIX),
+          ...effectIds(),
+        ]
+      : [...guesses.keys()];
     return { ...facts, knowsAll, waiting: new Map(ids.map((id) => [id, isWaiting(id)])) };
   }
 
@@ -148,6 +162,50 @@ export class TenantWork {
       }
       return all;
     });
+  }
+
+  /** What this member's code lacks for a timer; undefined if nothing. */
+  missingForTimer(database: string, [id, call]: readonly [string, Call]): string | undefined {
+    return this.#parts.machines.codeOf(database)?.missingFor(FIRST_HEAD.version, neededBy(id, call));
+  }
+
+  /** The same for a message. */
+  missingForMessage(database: string, { item: { name, argumentsTaken } }: Message): string | undefined {
+    return this.#parts.machines.codeOf(database)?.missingFor(FIRST_HEAD.version, { name, argumentsTaken });
+  }
+
+  /** Sets the first timers aside, for as long as they have one command, and this member's code cannot take them. */
+  setTimersAside(tenant: StoredInstance, due: readonly (readonly [string, Call])[]): WorkChange<TimersRun> {
+    return this.editorOf(tenant)((outbox) => {
+      const failedWork: FailedTimerWork[] = [];
+      for (const [id, call] of due) {
+        const missing = this.missingForTimer(tenant.address.machine, [id, call]);
+        if (missing === undefined || call.name !== due[0]?.[1].name || outbox.keptBytes >= BATCH_BYTES) break;
+        if (outbox.changes.state.current.version === 0) outbox.changes.dropTimer(id);
+        else failedWork.push(setAside(outbox, id, call, missing, this.#parts.clock.nowMs()));
+      }
+      return { failures: [], failedWork, wait: undefined };
+    });
+  }
+
+  /** Whether all members can apply a restore. If not, it asks for the cluster level. */
+  mayRestore(): boolean {
+    return this.#parts.level.demand(FeatureLevel.restoredTimers) === undefined;
+  }
+
+  /** @param saved See `decodeSavedWork` @throws {FlotillaError} InvalidArgument, QuotaExceeded */
+  restore(tenant: StoredInstance, saved: Uint8Array): RestoredWork {
+    const { groups, clock } = this.#parts;
+    const refusal = growthRefusal(groups.quota, tenant.group, false);
+    if (refusal !== undefined && saved.length > RESTORED_AT_FULL_QUOTA_BYTES) throw refusal;
+    const base = workHeadIn(tenant.store, tenant.address.stored);
+    const next = { id: ++this.#lastId, timeMs: timeAfter(base.timeMs, clock.nowMs()) };
+    return restoredWork(tenant, decodeSavedWork(saved), base, next);
+  }
+
+  /** The part of an entry that removes a tenant. */
+  removalOf(tenant: StoredInstance): Uint8Array | undefined {
+    return this.editorOf(tenant)((outbox) => outbox.deleteKeptTimers()).work;
   }
 
   /** @param ids Those of the timers, in the order of the calls */
@@ -186,6 +244,7 @@ export class TenantWork {
       outbox,
       changes,
       replayed: code.counted,
+      cancelledAfterRun: batch.cancelledAfterRun,
       choice: { checkCommand: () => undefined },
       version: FIRST_HEAD.version,
       quotaRefusal: growthRefusal(groups.quota, group, false),
@@ -195,6 +254,7 @@ export class TenantWork {
       keepsFailedCommands: true,
     };
     const result = run(plan, code);
+    if (changes.removesInstance) outbox.deleteKeptTimers();
     return {
       result,
       work: this.#workOf(changes),
@@ -260,12 +320,7 @@ function outboxOf(pipeline: Pipeline): ProposedOutbox {
 
 /** The key of each effect ends with its id. */
 function effectsIn(store: KvStore, stored: string): Set<string> {
-  const [prefix, ids] = [keyWithSuffix(stored, EFFECT_PREFIX), new Set<string>()];
-  for (const [key] of store.ascending(prefix, 'live')) {
-    if (!key.startsWith(prefix)) break;
-    ids.add(key.slice(key.lastIndexOf('-') + 1));
-  }
-  return ids;
+  return new Set(endsOfKeys(store, stored, EFFECT_PREFIX).map((end) => end.slice(end.lastIndexOf('-') + 1)));
 }
 
 /** These steps only pause for other work, and the store must not change between them. */

@@ -11,6 +11,7 @@ import {
   returned,
   type ShapedState,
   sizeOf,
+  type StoredOutboxItem,
   thrownBy,
 } from '@flotilla/machine-format/internal';
 import type { QueryContext } from '../contexts.js';
@@ -22,6 +23,7 @@ import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
 import { hasNewTime } from './generated-fields.js';
+import { missingParameter, parametersOfCommand } from './parameters.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
@@ -39,6 +41,9 @@ export interface Run extends Changes, Readonly<Pick<Actions, 'timers' | 'outgoin
   /** An index that fails for the new state, and did not for the stored one. The run must then not count. */
   readonly indexFailure?: IndexFailure | undefined;
 }
+
+/** What a timer or a message needs of the code. `version` is that which wrote the arguments of a timer. */
+export type NeededCommand = Pick<StoredOutboxItem, 'name' | 'version' | 'argumentsTaken'>;
 
 interface Converted extends Pick<ShapedState, 'value' | 'deleted'> {
   readonly hasGenerated: boolean;
@@ -115,6 +120,28 @@ export class MachineCode {
       .filter(({ machine }) => machine.version >= orderedIn)
       .map(({ machine }) => machine.effects?.[effect]);
     return codes.find((code) => code !== undefined) !== codes.at(-1);
+  }
+
+  /**
+   * What a version lacks for a timer or a message: the command, or a parameter. Undefined if nothing, and if this code
+   * lacks the whole version. A new version is free to drop a parameter.
+   */
+  missingFor(
+    version: number,
+    { name, version: writtenIn = version, argumentsTaken }: NeededCommand,
+  ): string | undefined {
+    if (version < this.oldestVersion || version > this.version) return undefined;
+    const what = `the command ${shown(name)}`;
+    if (!this.has('commands', version, name)) return `${what} is not in the code of the leading member`;
+    return writtenIn < version ? undefined : missingParameter(what, this.parametersOf(name, version), argumentsTaken);
+  }
+
+  /** The most parameters that a command has in any version up to one. */
+  parametersOf(command: string, upTo: number = this.version): number {
+    const counts = this.#versions
+      .filter(({ machine }) => machine.version <= upTo && Object.hasOwn(machine.commands, command))
+      .map(({ machine }) => parametersOfCommand(machine.commands[command] as object));
+    return Math.max(0, ...counts);
   }
 
   hasInAnyVersion(command: string): boolean {

@@ -4,11 +4,11 @@ import type { Call } from '@flotilla/protocol/internal';
 import {
   applyPatch,
   encodeChecked,
-  type EndedWork,
   type InstanceState,
   notePatch,
   sizeOf,
   SMALL_BYTES_MAX,
+  type TimerNotes,
 } from '@flotilla/machine-format/internal';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import { bytesOfEntries, type IndexValues } from '../indexes/index-code.js';
@@ -145,11 +145,18 @@ export class PendingChanges {
   }
 
   /** Sets a timer that no command has asked for, as `TimerChanges.set` does. */
-  setTimer(atMs: number, call: Call, version: number | undefined, work?: EndedWork): string {
+  setTimer(atMs: number, call: Call, notes: TimerNotes): string {
     const changes = new TimerChanges(this.timers);
-    const id = changes.set(atMs, call, version, work);
+    const id = changes.set(atMs, call, notes);
     this.#changeTimers(changes);
     return id;
+  }
+
+  /** Lets a kept timer wait again. It has its old id, which the state may have stored. */
+  putTimerBack(id: string, call: Call): void {
+    const changes = new TimerChanges(this.timers);
+    changes.add(id, call);
+    this.#changeTimers(changes);
   }
 
   /** Deletes a timer whose command does not count. */

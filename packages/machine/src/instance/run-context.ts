@@ -2,8 +2,9 @@ import { badArgument } from '@flotilla/errors/internal';
 import { kindOf, storedCallOf, workOfTimer } from '@flotilla/machine-format/internal';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../define-machine.js';
-import { isItemId, Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
+import { Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
+import { argumentsTaken, parametersOfCommand } from './parameters.js';
 
 /** What a command runs with, beside the state and its arguments. */
 export interface Circumstances extends Pick<CommandContext, 'key' | 'caller' | 'argumentsVersion'>, OutgoingParts {
@@ -12,6 +13,8 @@ export interface Circumstances extends Pick<CommandContext, 'key' | 'caller' | '
   readonly sender?: CommandContext['sender'];
   /** The id of the timer for which the command runs. */
   readonly dueTimer?: string | undefined;
+  /** Set if the command has run before: what the id of its next timer noted then. */
+  readonly takenByNextTimer?: () => number;
   /** Whether its patch may have an `APPEND`. */
   readonly mayAppend?: boolean;
 }
@@ -64,13 +67,16 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        return changes.set(Math.max(now, msOf(at, now)), storedCallOf(command, args), version);
+        const taken =
+          circumstances.takenByNextTimer?.() ?? argumentsTaken(parametersOfCommand(commands[command] as object), args);
+        const atMs = Math.max(now, msOf(at, now));
+        return changes.set(atMs, storedCallOf(command, args), { version, argumentsTaken: taken });
       }),
     cancel: (id) =>
       changeTimers((changes) => {
         if (id !== undefined && typeof id !== 'string')
           throw badArgument('id', 'be a result of schedule or effect', id);
-        return id !== undefined && (changes.delete(id) || (isItemId(id) && outgoing().cancel(id)));
+        return id !== undefined && (changes.delete(id) || outgoing().cancel(id));
       }),
     remove: () => void (actions.removesInstance = true),
   };

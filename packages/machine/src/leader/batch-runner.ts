@@ -6,6 +6,7 @@ import {
   type Failure,
   failureOutcome,
   isReturned,
+  publicItemOf,
   type Reply,
   scheduledCommandOf,
   type Steps,
@@ -15,12 +16,13 @@ import {
   timeOfTimer,
   TRACE_CONTEXT_PREFIX,
   versionOfTimer,
+  workOfTimer,
   withoutHalfPairs,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type IndexFailure, type IndexFailurePrinter, publicReasonOf, throwFailure } from '../indexes/index-failure.js';
 import type { Put } from '../instance/change-entry.js';
-import { failureOf } from '../instance/failure.js';
+import { failureOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { timeAfter } from '../instance/instance-time.js';
 import type { MachineCode, Run } from '../instance/machine-code.js';
@@ -29,18 +31,19 @@ import type { Circumstances } from '../instance/run-context.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import type { Post } from '../outbox/outgoing.js';
-import type { FailedItem, ProposedOutbox } from '../outbox/proposed-outbox.js';
+import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CodeChoice } from '../replica/code-choice.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
+import { itemOfTimer, neededBy, setAside } from '../timers/kept-timers.js';
 import type { TimerFailure } from '../timers/timer-failure.js';
-import type { TimersRun } from '../timers/timer-keeper.js';
+import type { FailedTimerWork, TimersRun } from '../timers/timer-keeper.js';
 import { type Wait, WAIT_FOR_ROOM, waitAfter, waitForCode } from '../timers/timer-waits.js';
 
 /** A batch ends early after this time (ms), or with this many bytes of changes and outcomes. */
 const BATCH_MS = 100;
-const BATCH_BYTES = 64 * 1_024;
+export const BATCH_BYTES: number = 64 * 1_024;
 
 /** With this many effects and messages waiting, an instance takes no more from callers. */
 const OUTBOX_MAX = 10_000;
@@ -77,9 +80,10 @@ export interface RunnerParts {
   readonly tracing: Tracing;
   readonly peers: Peers;
   readonly indexFailures: IndexFailurePrinter;
+  readonly hasRoomForFailedTimer: (machine: string, command: string) => boolean;
 }
 
-export type CommandCode = Pick<MachineCode, 'has' | 'command' | 'checkCanStart' | 'indexValuesOf'>;
+export type CommandCode = Pick<MachineCode, 'has' | 'missingFor' | 'command' | 'checkCanStart' | 'indexValuesOf'>;
 
 /** What the leader has decided about the next commands of an instance. */
 export interface Plan {
@@ -97,10 +101,12 @@ export interface Plan {
   /** Whether all members can read half of a surrogate pair. */
   readonly takesAnyText: boolean;
   readonly mayAppend: boolean;
-  /** Whether a `done` or `failed` that throws becomes failed work. */
+  /** Whether a timer that throws, or whose code is missing, becomes failed work. */
   readonly keepsFailedCommands: boolean;
   /** Set if the commands have run already, so that their batch cannot end early. It hears of each that counts. */
   readonly replayed?: (call: Call) => void;
+  /** See `RecordedOrders`. Their `cancel` has assumed that those timers are gone, so none may follow a kept one. */
+  readonly cancelledAfterRun?: ReadonlySet<string> | undefined;
 }
 
 /**
@@ -116,9 +122,11 @@ export class BatchRunner {
   readonly #tracing: Tracing;
   readonly #peers: Peers;
   readonly #indexFailures: IndexFailurePrinter;
+  readonly #hasRoomForFailedTimer: RunnerParts['hasRoomForFailedTimer'];
   readonly #random: () => number;
 
-  constructor({ runtime, clock, meter, level, post, tracing, peers, indexFailures }: RunnerParts) {
+  constructor({ runtime, clock, meter, level, post, tracing, peers, indexFailures, ...parts }: RunnerParts) {
+    this.#hasRoomForFailedTimer = parts.hasRoomForFailedTimer;
     this.#peers = peers;
     this.#indexFailures = indexFailures;
     this.#tracing = tracing;
@@ -189,47 +197,57 @@ export class BatchRunner {
     return outcome;
   }
 
-  /** Runs timers in their order. So one that cannot run yet holds back the later ones. */
+  /**
+   * Runs timers in their order. One whose code is missing is set aside. One that waits for anything else holds back the
+   * later ones.
+   */
   *runTimers(plan: Plan, due: ReadonlyMap<string, Call>): Steps<TimersRun> {
-    const { address, code, changes, version } = plan;
+    const { address, code, changes, outbox, version } = plan;
     const begun = this.#runtime.now();
+    const [first] = due.values();
     const failures: TimerFailure[] = [];
-    let failedWork: FailedItem | undefined;
+    const failedWork: FailedTimerWork[] = [];
     for (const [at, [id, call]] of [...due].entries()) {
-      if (at > 0 && (this.#mustEnd(plan, begun, 0) || !code.has('commands', version, call.name))) break;
-      const context = plan.outbox.read(TRACE_CONTEXT_PREFIX + id);
+      // As the first of the next batch, an unknown command moves the group to a member that has it.
+      const isUnknown = call.name !== first?.name && !code.has('commands', version, call.name);
+      if (at > 0 && (this.#mustEnd(plan, begun, 0) || isUnknown || outbox.keptBytes >= BATCH_BYTES)) break;
+      // An earlier timer may have cancelled it, or the instance may be gone.
+      const isWanted = changes.timers.timerOf(id) !== undefined && changes.state.current.version > 0;
+      const missing = isWanted && plan.keepsFailedCommands ? code.missingFor(version, neededBy(id, call)) : undefined;
+      if (missing !== undefined) {
+        failedWork.push(setAside(outbox, id, call, missing, this.#clock.nowMs()));
+        continue;
+      }
+      const context = outbox.read(TRACE_CONTEXT_PREFIX + id);
+      let hasFailed = false;
       try {
-        const wait = this.#runTimer(plan, id, context ? { ...call, trace: toOneByteString(context) } : call);
-        if (wait !== undefined) return { failures, wait };
+        const traced = context ? { ...call, trace: toOneByteString(context) } : call;
+        if (!isWanted) changes.dropTimer(id);
+        const origin = { dueTimer: id, argumentsVersion: versionOfTimer(id) };
+        const wait = isWanted ? this.#runAccepted(plan, traced, origin) : undefined;
+        if (wait !== undefined) return { failures, failedWork, wait };
       } catch (error) {
+        hasFailed = true;
         changes.dropTimer(id);
         const { machine, userKey: key } = address;
         failures.push({ machine, key, ...scheduledCommandOf(id, call), error: thrownBy(error) });
-        if (plan.keepsFailedCommands)
-          failedWork = plan.outbox.keepFailedTimer(
-            id,
-            call,
-            failureOf(thrownBy(error), plan.takesAnyText),
-            Math.floor(this.#clock.nowMs()),
-          );
+        failedWork.push(this.#keepFailedTimer(plan, id, call, thrownBy(error)));
       }
       if (context !== undefined) changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
-      // Its arguments may fill the entry.
-      if (failedWork !== undefined) break;
+      if (hasFailed && plan.cancelledAfterRun?.has(id) === true) break;
       yield;
     }
     return { failures, failedWork, wait: undefined };
   }
 
-  /** Returns what the timer must wait for, if anything. Throws only if its own command has run, and failed. */
-  #runTimer(plan: Plan, id: string, call: Call): Wait | undefined {
-    const { changes } = plan;
-    // An earlier timer may have cancelled it, or the instance may be gone.
-    if (changes.timers.timerOf(id) === undefined || changes.state.current.version === 0) {
-      changes.dropTimer(id);
-      return undefined;
-    }
-    return this.#runAccepted(plan, call, { dueTimer: id, argumentsVersion: versionOfTimer(id) });
+  /** A `done` or `failed` is always kept: it may be a refund. */
+  #keepFailedTimer(plan: Plan, id: string, call: Call, thrown: unknown): FailedTimerWork {
+    const item = itemOfTimer(id, call, failureOf(thrown, plan.takesAnyText), this.#clock.nowMs());
+    const isKept =
+      plan.keepsFailedCommands &&
+      (workOfTimer(id) !== undefined || this.#hasRoomForFailedTimer(plan.address.machine, call.name));
+    if (isKept) plan.outbox.keepTimer(item);
+    return { item: publicItemOf(item), isKept, error: stackOf(thrown) };
   }
 
   /** Runs messages in their order, and writes their receipts. One that cannot run yet holds back the later ones. */
@@ -240,6 +258,8 @@ export class BatchRunner {
     const thrown = new Map<StoredOutboxItem, unknown>();
     for (const [at, { item, call, sender, freedBytes, receipt }] of messages.entries()) {
       if (at > 0 && (this.#mustEnd(plan, begun, 0) || !code.has('commands', version, call.name))) break;
+      const missing = code.missingFor(version, { name: call.name, argumentsTaken: item.argumentsTaken });
+      if (missing !== undefined) return { refusals, thrown, wait: { for: 'code', reason: missing } };
       let refusal: Failure | undefined;
       try {
         const origin = { sender, argumentsVersion: item.version };
@@ -330,7 +350,7 @@ export class BatchRunner {
       argumentsVersion,
       trace,
       mayAppend,
-      keysOfEffect: outbox.keysOfEffect,
+      keysOfWork: outbox.keysOfWork,
     };
   }
 }

@@ -15,6 +15,7 @@ import type { InstanceAddress } from '../instance/instance-address.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import { headIn, suffixesFromTimers } from '../instance/stored-instance.js';
 import { queueBehindImported } from '../outbox/imported-queues.js';
+import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import { isHeadImported, requireWholeState } from '../replica/imported-parts.js';
@@ -176,6 +177,7 @@ export class EntryProposals {
     forStaging: (entry: ChangeEntry) => ChangeEntry = (entry) => entry,
   ): Steps<ChangeEntry> {
     const { address, keyChanges } = pipeline;
+    if (changes.removesInstance) new ProposedOutbox(pipeline, changes).deleteKeptTimers();
     queueBehindImported(pipeline, changes.puts);
     // If a part does not apply, neither does the last entry, whose answer says so.
     const stage = (entry: ChangeEntry): Promise<unknown> =>

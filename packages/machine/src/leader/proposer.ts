@@ -41,7 +41,8 @@ import { RecentRequests } from './recent-requests.js';
 
 const ID_BYTES = 16;
 
-export interface ProposerParts extends ProposalParts, Pick<RunnerParts, 'peers' | 'indexFailures'> {
+export interface ProposerParts
+  extends ProposalParts, Pick<RunnerParts, 'peers' | 'indexFailures' | 'hasRoomForFailedTimer'> {
   readonly meter: RunMeter;
   readonly members: MemberCode;
   readonly level: OutboxLevel;
@@ -72,6 +73,7 @@ export class Proposer {
         newId: this.#newItemId,
         runner: parts.runner,
         checkReceiver: (...message) => parts.machines.checkReceiver(...message),
+        parametersOf: (...command) => parts.machines.parametersOf(...command),
       },
     });
     this.#entries = new EntryProposals(parts);

@@ -1,6 +1,7 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { reportEvent } from '@flotilla/cluster/internal';
+import { shown } from '@flotilla/errors/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { onAbort, withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/protocol/internal';
@@ -10,6 +11,7 @@ import { isDatabase } from '../databases/database.js';
 import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
+import { missingParameter, parametersOfEffect } from '../instance/parameters.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
@@ -55,15 +57,23 @@ export class EffectCode {
   }
 
   /**
-   * The effect of a version, or of the nearest one that still has it. Undefined for a version that is newer than this
-   * code, which would misread its arguments.
+   * The effect of a version, or of the nearest one that still has it; or else what the code lacks. Code that is older
+   * than the version would misread the arguments. A new version is free to drop a parameter.
    */
-  find(machine: string, name: string, version: number): Effect | undefined {
+  find(machine: string, item: StoredOutboxItem, version: number): Effect | string {
+    const { name } = item;
     const newest = this.#parts.machines.get(machine);
-    if (newest === undefined || newest.version < version) return undefined;
-    const having = versionsOf(newest).filter(({ effects = {} }) => Object.hasOwn(effects, name));
+    const versions = newest === undefined || newest.version < version ? [] : versionsOf(newest);
+    const having = versions.filter(({ effects = {} }) => Object.hasOwn(effects, name));
     const nearest = having.find((each) => each.version >= version) ?? having.at(-1);
-    return nearest && ((Object.hasOwn(this.#standIns, name) ? this.#standIns : nearest.effects)?.[name] as Effect);
+    if (nearest === undefined)
+      return `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}`;
+    const effect = nearest.effects?.[name] as Effect;
+    const parameters = nearest.version > version ? Infinity : parametersOfEffect(effect);
+    return (
+      missingParameter(`the effect ${shown(name)}`, parameters, item.argumentsTaken) ??
+      (Object.hasOwn(this.#standIns, name) ? (this.#standIns[name] as Effect) : effect)
+    );
   }
 
   /** Makes one attempt, which the signal cuts off. */

@@ -86,11 +86,7 @@ export class EffectRunner {
       return undefined;
     }
     const effect = this.#codeFor(turn, item);
-    if (effect === undefined) {
-      return {
-        reason: `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}`,
-      };
-    }
+    if (typeof effect === 'string') return { reason: effect };
     return this.#waitFor(
       turn,
       this.#guard.inTurn(crashes, () => this.#attempt(turn, stored, item, effect)),
@@ -109,15 +105,15 @@ export class EffectRunner {
     return status;
   }
 
-  /** @throws {FlotillaError} NotReady if a member with newer code takes the group */
-  #codeFor({ group, store, address }: Turn, item: StoredOutboxItem): Effect | undefined {
+  /** See `EffectCode.find`. @throws {FlotillaError} NotReady if a member with newer code takes the group */
+  #codeFor({ group, store, address }: Turn, item: StoredOutboxItem): Effect | string {
     const { code, machines, members, leadership } = this.#parts;
     const { machine } = address;
-    if (!machines.has(machine)) return undefined;
+    if (!machines.has(machine)) return code.find(machine, item, 0);
     // Release 0.5 stored no version. The best guess is that of the instance's last command.
     const version = item.version ?? (headIn(store, address.stored).version || members.choice(machine).version);
-    const effect = code.find(machine, item.name, version);
-    if (effect === undefined && !members.isFit(machine))
+    const effect = code.find(machine, item, version);
+    if (typeof effect === 'string' && !members.isFit(machine))
       leadership.handOverTo(group, members.choice(machine).fitMembers);
     return effect;
   }

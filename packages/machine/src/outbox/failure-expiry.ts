@@ -71,8 +71,8 @@ export class FailureExpiry {
       try {
         const place = { group, store, address: addressOfStored(head) };
         // The time is read again in the edit, after the leader has compared its clock with those of the others.
-        if (await proposerFor(group).edit(place, (outbox) => expire(outbox, suffix, clock.nowMs())))
-          printExpiry(place.address, item);
+        const hasExpired = await proposerFor(group).edit(place, (outbox) => expire(outbox, suffix, clock.nowMs()));
+        if (hasExpired && item.dueAtMs === undefined) printExpiry(place.address, item);
       } catch (error) {
         // An instance that is damaged, or has no room for a time, must not keep the others from their turn.
         if (!isFlotillaError(error, 'InvalidArgument') && !isFlotillaError(error, 'QuotaExceeded')) throw error;
@@ -81,8 +81,9 @@ export class FailureExpiry {
   }
 }
 
-function isDue({ failedAtMs }: StoredOutboxItem, nowMs: number): boolean {
-  return failedAtMs === undefined || failedAtMs + KEPT_MS <= nowMs;
+/** A timer is of no use without its instance. */
+function isDue({ failedAtMs, dueAtMs }: StoredOutboxItem, nowMs: number): boolean {
+  return dueAtMs !== undefined || failedAtMs === undefined || failedAtMs + KEPT_MS <= nowMs;
 }
 
 /** Returns whether it has deleted the item. One of release 0.7 has no time, and first gets the present one. */

@@ -12,6 +12,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { headOfHold } from '../instance/import-hold.js';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
+import { KeptTimerIndex } from '../timers/kept-timer-index.js';
 import { FairQueue } from './fair-queue.js';
 import { ownerOfItem } from './mailbox-keys.js';
 import { EFFECT_PREFIX } from './outgoing.js';
@@ -59,6 +60,7 @@ export class OutboxIndex implements StoreIndex {
   readonly changed: Set<WorkQueue> = new Set();
   /** By machine, the keys of the work that has failed for good, and waits for an operator. */
   readonly failed: Map<string, Set<string>> = new Map();
+  readonly keptTimers: KeptTimerIndex = new KeptTimerIndex();
   readonly #runtime: Runtime;
   readonly #onHold: (owner: string) => void;
   readonly #pools = new Map<string, Pool>();
@@ -151,6 +153,7 @@ export class OutboxIndex implements StoreIndex {
   }
 
   #noteFailed(machine: string, key: string, exists: boolean): void {
+    this.keptTimers.note(machine, key, exists ? this.store.latest(key)?.value : undefined);
     const keys = this.failed.get(machine) ?? new Set();
     if (exists) this.failed.set(machine, keys.add(key));
     else if (keys.delete(key) && keys.size === 0) this.failed.delete(machine);

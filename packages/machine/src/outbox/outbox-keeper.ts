@@ -11,6 +11,7 @@ import { addressOfStored, type InstanceAddress } from '../instance/instance-addr
 import type { Leadership } from '../leader/leadership.js';
 import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
+import { hasRoomForFailedTimer } from '../timers/kept-timer-index.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type WorkQueue, OutboxIndex, type Pool } from './outbox-index.js';
 
@@ -119,6 +120,11 @@ export class OutboxKeeper {
     return [...this.#open.values()].filter(
       ({ group, failed }) => failed.size > 0 && this.#parts.leadership.leads(group),
     );
+  }
+
+  hasRoomForFailedTimer(machine: string, name: string): boolean {
+    const indexes = Array.from(this.#open.values(), ({ keptTimers }) => keptTimers);
+    return hasRoomForFailedTimer(indexes, this.#parts.groups.quota.lowestLimit, { machine, name });
   }
 
   /** The committed effects and messages of an instance. */

@@ -6,12 +6,13 @@ import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 
-type Level = typeof FeatureLevel.outboxes | typeof FeatureLevel.callsOfEffects | typeof FeatureLevel.databases;
+type Level = (typeof FeatureLevel)['outboxes' | 'callsOfEffects' | 'databases' | 'restoredTimers'];
 
 const FEATURES: Readonly<Record<Level, string>> = {
   [FeatureLevel.outboxes]: 'effects and messages',
   [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
   [FeatureLevel.databases]: 'the timers, effects and messages of tenants, and keys beside them,',
+  [FeatureLevel.restoredTimers]: 'the timers of a restored tenant',
 };
 
 /** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */

@@ -6,7 +6,6 @@ import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { WorkQueue } from './outbox-index.js';
 import type { OutboxKeeper } from './outbox-keeper.js';
-import type { FailedItem } from './proposed-outbox.js';
 
 declare const console: { error(...parts: unknown[]): void };
 
@@ -51,7 +50,7 @@ export class OutboxMonitor {
   }
 
   /** An item has failed for good. */
-  failed({ machine }: InstanceAddress, { item }: FailedItem): void {
+  failed({ machine }: InstanceAddress, item: OutboxItem): void {
     const series = `${kindOf(item)} ${machine}`;
     this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
   }
@@ -82,7 +81,8 @@ export class OutboxMonitor {
       ([machine, parts]): Report[number] => {
         const [key = ''] = parts[0]?.keys ?? [];
         const item = intactOutboxItem(parts[0]?.store.latest(key)?.value);
-        const reason = item && `the ${item.isCommand ? 'command' : kindOf(item)} ${shown(item.name)}`;
+        const kind = item?.dueAtMs !== undefined ? 'timer' : item?.isCommand ? 'command' : item && kindOf(item);
+        const reason = item && `the ${kind} ${shown(item.name)}${item.awaitsCode ? ', whose code is missing' : ''}`;
         const items = parts.reduce((sum, { keys }) => sum + keys.size, 0);
         return { machine, state: 'failed', items, reason: reason ?? 'a damaged item' };
       },

@@ -76,7 +76,7 @@ export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
     ...parts,
     router,
     onFailed(address, failed, stack) {
-      monitor.failed(address, failed);
+      monitor.failed(address, failed.item);
       if (printsFailures && failed.isUnheard) printFailure(address, failed.item, stack);
     },
   });

@@ -19,10 +19,12 @@ import {
   encodeValue,
   OUTBOX_PREFIX,
   type OutboxItem,
+  type StoredOutboxItem,
 } from '@flotilla/machine-format/internal';
 import type { EffectOptions, Receiver } from '../contexts.js';
 import type { AnyMachine } from '../define-machine.js';
 import type { Put } from '../instance/change-entry.js';
+import { argumentsTaken, parametersOfCommand, parametersOfEffect } from '../instance/parameters.js';
 
 /** The arguments of one item, and the result of an effect. Together they fit into the timer that reports it. */
 export const ITEM_BYTES_MAX: number = 128 * 1_024;
@@ -51,6 +53,8 @@ export interface Post {
   readonly newId: () => string;
   /** @throws {FlotillaError} InvalidArgument if the members are known to lack the machine or its command */
   readonly checkReceiver: (machine: string, command: string, key: string | undefined) => void;
+  /** Those of a receiver's command in this member's code; 0 if it lacks the machine. */
+  readonly parametersOf?: (machine: string, command: string) => number;
   /** See `StoredOutboxItem.runner`. */
   readonly runner?: () => string;
 }
@@ -62,10 +66,11 @@ export interface OutgoingParts {
   readonly now: number;
   /** The trace context of the run. */
   readonly trace?: string | undefined;
-  /** The suffixes of the keys of an effect that an earlier run has ordered. Empty if it has ended. */
-  readonly keysOfEffect?: (id: string) => readonly string[];
+  /** The suffixes of the keys of an effect that an earlier run has ordered, or of a kept timer. Empty if it has ended. */
+  readonly keysOfWork?: (id: string) => readonly string[];
 }
 
+type NewItem = Omit<OutboxItem, 'createdAtMs' | 'failures'>;
 type Sender = Pick<AnyMachine, 'commands' | 'effects' | 'version'>;
 
 /** The effects and messages of one run of a command. Its methods throw InvalidArgument and LimitExceeded. */
@@ -106,13 +111,14 @@ export class Outgoing {
       timeoutMs,
       ...(concurrency !== undefined && { concurrency }),
     };
-    this.#effects.set(id, this.#add(EFFECT_PREFIX + itemName(now, id, this.count), item));
+    const parameters = parametersOfEffect(this.#machine.effects?.[name] as object);
+    this.#effects.set(id, this.#add(EFFECT_PREFIX + itemName(now, id, this.count), item, parameters));
     return id;
   }
 
-  /** Returns whether the effect had not ended yet. */
+  /** Returns whether the effect had not ended yet, or the timer was kept. */
   cancel(id: string): boolean {
-    const keys = this.#effects.get(id) ?? this.#parts.keysOfEffect?.(id) ?? [];
+    const keys = this.#effects.get(id) ?? this.#parts.keysOfWork?.(id) ?? [];
     if (keys.every((suffix) => this.cancelled.has(suffix))) return false;
     this.#count(KEY_BYTES);
     for (const suffix of keys) this.cancelled.add(suffix);
@@ -126,12 +132,13 @@ export class Outgoing {
     const queue = queueOf(receiver);
     this.#parts.post.checkReceiver(machine, command, key);
     const id = this.#parts.post.newId();
-    this.#add(queue, { id, name: command, args, to: { machine, key }, failed });
+    const parameters = this.#parts.post.parametersOf?.(machine, command) ?? 0;
+    this.#add(queue, { id, name: command, args, to: { machine, key }, failed }, parameters);
     return id;
   }
 
-  /** Returns the suffixes of the item's keys. */
-  #add(suffix: string, item: Omit<OutboxItem, 'createdAtMs' | 'failures'>): readonly string[] {
+  /** Returns the suffixes of the item's keys. @param parameters Those of the function that is to run it */
+  #add(suffix: string, item: NewItem, parameters: number): readonly string[] {
     for (const option of ['done', 'failed'] as const) {
       if (item[option] !== undefined) checkName(option, item[option], this.#machine.commands);
     }
@@ -141,6 +148,7 @@ export class Outgoing {
     const isHeard = (item.done ?? item.failed) !== undefined;
     const added = {
       version: this.#machine.version,
+      ...this.#takenOf(item, parameters),
       ...(item.to === undefined && { runner: post.runner?.(), ...(!isHeard && { isMarked: true }) }),
       ...(trace !== undefined && {
         trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent,
@@ -154,6 +162,20 @@ export class Outgoing {
     if (isHeard || item.to === undefined) puts.push({ suffix: AWAITED_PREFIX + item.id, value: NOTHING });
     this.puts.push(...puts);
     return puts.map((put) => put.suffix);
+  }
+
+  /** See `StoredOutboxItem.argumentsTaken`. A `done` or `failed` is free to ignore its first argument. */
+  #takenOf({ args = [], done, failed }: NewItem, parameters: number): Partial<StoredOutboxItem> {
+    const takenBy = (command: string | undefined): number =>
+      command === undefined
+        ? 0
+        : argumentsTaken(parametersOfCommand(this.#machine.commands[command] as object), [undefined, ...args]);
+    const [own, takenByDone, takenByFailed] = [argumentsTaken(parameters, args), takenBy(done), takenBy(failed)];
+    return {
+      ...(own > 0 && { argumentsTaken: own }),
+      ...(takenByDone > 1 && { takenByDone }),
+      ...(takenByFailed > 1 && { takenByFailed }),
+    };
   }
 
   #count(bytes: number): void {

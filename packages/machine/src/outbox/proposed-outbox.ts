@@ -2,12 +2,12 @@ import { utf8Encode } from '@flotilla/bytes';
 import { invariant } from '@flotilla/errors';
 import {
   AWAITED_PREFIX,
-  decodeValue,
   encodeChecked,
   FAILED_PREFIX,
   type Failure,
   FAILURES_SUFFIX,
   intactOutboxItem,
+  KEPT_TIMER_PREFIX,
   keyWithSuffix,
   OUTBOX_PREFIX,
   type OutboxItem,
@@ -16,12 +16,12 @@ import {
   type StoredOutboxItem,
   TRACE_CONTEXT_PREFIX,
   TRACE_SUFFIX,
-  versionOfTimer,
-  workOfTimer,
 } from '@flotilla/machine-format/internal';
-import { type AttemptName, type Call, IMPORTED_SUFFIX } from '@flotilla/protocol/internal';
+import { type AttemptName, IMPORTED_SUFFIX } from '@flotilla/protocol/internal';
 import type { PendingChanges } from '../instance/pending-changes.js';
+import { DELETES_PER_STEP } from '../leader/entry-writer.js';
 import { candidateSuffixes, type Pipeline, proposedKey } from '../leader/pipelines.js';
+import { putsOfKeptItem, suffixesOfKeptTimer } from '../timers/kept-timers.js';
 import type { TimerFailure } from '../timers/timer-failure.js';
 import { AT_ONCE } from '../timers/timer-index.js';
 import { traceWith } from '../timers/timer-trace.js';
@@ -57,6 +57,8 @@ export interface FailedItem {
  */
 export class ProposedOutbox {
   readonly changes: PendingChanges;
+  /** What the timers that this entry keeps take in it. */
+  keptBytes = 0;
   readonly #pipeline: Pipeline;
   /** The suffixes of the effects before this entry, by id. The first `cancel` of a batch reads them. */
   #effects: ReadonlyMap<string | undefined, string> | undefined;
@@ -77,6 +79,8 @@ export class ProposedOutbox {
 
   /** The waiting or failed item with an id. */
   find(id: string): StoredItem | undefined {
+    const timer = this.itemAt(KEPT_TIMER_PREFIX + id);
+    if (timer !== undefined) return { suffix: KEPT_TIMER_PREFIX + id, item: timer };
     for (const prefix of [FAILED_PREFIX, OUTBOX_PREFIX]) {
       for (const suffix of candidateSuffixes(this.#pipeline, prefix)) {
         const item = this.#idAt(suffix) === id ? this.itemAt(suffix) : undefined;
@@ -86,8 +90,18 @@ export class ProposedOutbox {
     return undefined;
   }
 
-  /** See `OutgoingParts.keysOfEffect`. */
-  readonly keysOfEffect = (id: string): readonly string[] => {
+  /** See `OutgoingParts.keysOfWork`. */
+  readonly keysOfWork = (id: string): readonly string[] =>
+    isItemId(id) ? this.#keysOfEffect(id) : this.#keysOfKeptTimer(id);
+
+  #keysOfKeptTimer(id: string): readonly string[] {
+    const { puts, deletes } = this.changes;
+    const keys = suffixesOfKeptTimer(id);
+    const isStored = this.read(keys[0]) !== undefined && this.#isAwaited(id) && !deletes.includes(keys[0]);
+    return isStored || puts.some(({ suffix }) => suffix === keys[0]) ? keys : [];
+  }
+
+  #keysOfEffect(id: string): readonly string[] {
     const { puts, deletes } = this.changes;
     const inThisEntry = puts.map(({ suffix }) => suffix).filter((suffix) => suffix.endsWith(id));
     if (inThisEntry.some((suffix) => suffix.startsWith(EFFECT_PREFIX))) return inThisEntry;
@@ -97,10 +111,11 @@ export class ProposedOutbox {
     const suffix = this.#effects.get(id);
     if (suffix === undefined || this.read(suffix) === undefined || deletes.includes(suffix)) return [];
     return this.#isAwaited(id) ? [suffix, AWAITED_PREFIX + id] : [suffix];
-  };
+  }
 
   /** Messages, and the effects of release 0.5, have their id only in their value. */
   #idAt(suffix: string): string | undefined {
+    if (suffix.startsWith(KEPT_TIMER_PREFIX)) return suffix.slice(KEPT_TIMER_PREFIX.length);
     const last = suffix.slice(suffix.lastIndexOf('-') + 1);
     return isItemId(last) ? last : this.itemAt(suffix)?.id;
   }
@@ -155,7 +170,9 @@ export class ProposedOutbox {
       this.delete(suffix);
     }
     if (command !== undefined) {
-      const timer = this.#tell({ ...item, name: command, args: [error ?? result, ...(item.args ?? [])], resultLost });
+      const args = [error ?? result, ...(item.args ?? [])];
+      const argumentsTaken = item[error === undefined ? 'takenByDone' : 'takenByFailed'];
+      const timer = this.#tell({ ...item, name: command, args, argumentsTaken, resultLost });
       if (item.trace !== undefined)
         changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
     }
@@ -163,8 +180,9 @@ export class ProposedOutbox {
   }
 
   /** Sets the timer for a `done` or `failed`, and returns its id. */
-  #tell({ id, name, args = [], version, resultLost = false }: StoredOutboxItem): string {
-    return this.changes.setTimer(AT_ONCE, storedCallOf(name, args), version, { id, resultLost });
+  #tell({ id, name, args = [], version, argumentsTaken, resultLost = false }: StoredOutboxItem): string {
+    const notes = { version, argumentsTaken, work: { id, resultLost } };
+    return this.changes.setTimer(AT_ONCE, storedCallOf(name, args), notes);
   }
 
   /** Adds timers to the record of those that have failed. */
@@ -173,32 +191,33 @@ export class ProposedOutbox {
       this.changes.puts.push({ suffix: TRACE_SUFFIX, value: traceWith(this.read(TRACE_SUFFIX), failures, nowMs) });
   }
 
-  /** Keeps a timer that has thrown as failed work, if it is a `done` or `failed`. */
-  keepFailedTimer(timerId: string, { name, args }: Call, error: Failure, nowMs: number): FailedItem | undefined {
-    const work = workOfTimer(timerId);
-    if (work === undefined) return undefined;
-    const item: StoredOutboxItem = {
-      ...work,
-      name,
-      args: decodeValue(args) as unknown[],
-      isCommand: true,
-      version: versionOfTimer(timerId),
-      createdAtMs: nowMs,
-      failedAtMs: nowMs,
-      failures: 1,
-      error,
-    };
-    this.changes.puts.push(
-      { suffix: FAILED_PREFIX + itemName(nowMs, item.id), value: encodeChecked(item) },
-      { suffix: AWAITED_PREFIX + item.id, value: new Uint8Array(0) },
-    );
-    return { item: publicItemOf(item), isUnheard: true };
+  /** Keeps the item of a timer as failed work. */
+  keepTimer(item: StoredOutboxItem): void {
+    const puts = putsOfKeptItem(item);
+    this.changes.puts.push(...puts);
+    this.keptBytes += puts.reduce((sum, put) => sum + put.suffix.length + put.value.length, 0);
   }
 
-  /** Runs a kept `done` or `failed` again, unless its instance is gone. */
+  /** Runs a kept timer again, unless its instance is gone. */
   retryCommand({ suffix, item }: StoredItem): void {
-    if (this.#isAwaited(item.id)) this.#tell(item);
+    if (this.#isAwaited(item.id)) {
+      if (item.dueAtMs === undefined) this.#tell(item);
+      else this.changes.putTimerBack(item.id, storedCallOf(item.name, item.args ?? []));
+    }
     this.delete(suffix);
+  }
+
+  /** Call it if the entry removes the instance. `FailureExpiry` deletes the kept timers that are too many for it. */
+  deleteKeptTimers(): void {
+    const { changes } = this;
+    changes.puts = changes.puts.filter(({ suffix }) => !suffix.startsWith(KEPT_TIMER_PREFIX));
+    const deleted = new Set(changes.deletes);
+    for (const suffix of candidateSuffixes(this.#pipeline, KEPT_TIMER_PREFIX)) {
+      if (deleted.size >= DELETES_PER_STEP) break;
+      if (deleted.has(suffix) || this.read(suffix) === undefined) continue;
+      deleted.add(suffix);
+      changes.deletes.push(suffix);
+    }
   }
 
   /** Changes or drops the records of the last failures. Returns whether it has found any to change. */

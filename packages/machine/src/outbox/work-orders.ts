@@ -1,14 +1,9 @@
 // What an operator can do with one effect, message or timer, or with the record of a failure.
 import { badArgument } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import {
-  encodeChecked,
-  FAILED_PREFIX,
-  type Failure,
-  TRACE_CONTEXT_PREFIX,
-  workOfTimer,
-} from '@flotilla/machine-format/internal';
+import { encodeChecked, FAILED_PREFIX, type Failure, workOfTimer } from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
+import { dropTimer } from '../timers/kept-timers.js';
 import { NO_RUNNER, withOutcome } from './effect-item.js';
 import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
 import type { ProposedOutbox, StoredItem } from './proposed-outbox.js';
@@ -30,10 +25,10 @@ interface OrderParts {
 export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
   const [id] = argumentsOf(call, undefined);
   if (call.name !== 'retry' && call.name !== 'drop') throw badArgument('name', 'be retry or drop', call.name);
-  if (typeof id !== 'string') throw badArgument('id', 'be the id of an effect or a message', id);
+  if (typeof id !== 'string') throw badArgument('id', 'be the id of a timer, an effect or a message', id);
   return (parts) => {
     const found = parts.outbox.find(id);
-    if (found === undefined && call.name === 'drop' && dropTimer(parts.outbox, id)) return true;
+    if (found === undefined && call.name === 'drop' && dropWaitingTimer(parts.outbox, id)) return true;
     if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
     const isWaiting = found !== undefined && !found.suffix.startsWith(FAILED_PREFIX);
     // No listing shows the record of work that was retried, so nobody would drop its arguments.
@@ -42,12 +37,11 @@ export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
   };
 }
 
-/** A timer that cannot run holds up the later ones of its instance. */
-function dropTimer(outbox: ProposedOutbox, id: string): boolean {
+/** Returns whether it was found. */
+function dropWaitingTimer(outbox: ProposedOutbox, id: string): boolean {
   const { changes } = outbox;
   if (changes.state.current.version === 0 || changes.timers.timerOf(id) === undefined) return false;
-  changes.dropTimer(id);
-  if (outbox.read(TRACE_CONTEXT_PREFIX + id) !== undefined) changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
+  dropTimer(outbox, id);
   return true;
 }
 

@@ -27,8 +27,10 @@ import { Proposer, type ProposerParts } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
 import { type Outbox, outboxOf, type OutboxOptions } from '../outbox/outbox.js';
 import { OutboxLevel } from '../outbox/outbox-level.js';
+import { FailedTimerLog } from '../timers/failed-timer-log.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
 import { TimerKeeper } from '../timers/timer-keeper.js';
+import { TimerResumer } from '../timers/timer-resumer.js';
 import { CheckedClock } from './checked-clock.js';
 import { CommittedStates, type LegacyStateOf } from './committed-states.js';
 import { FollowedQueries } from './followed-queries.js';
@@ -48,7 +50,7 @@ import { Tracing } from './tracing.js';
 const PROGRESS_MS = 250;
 
 export interface TimerOptions extends OutboxOptions {
-  /** Default: the failure goes to the console. */
+  /** Default: the failure goes to the console, with `printsFailures`. */
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
@@ -99,13 +101,15 @@ export class MachineHandler {
   readonly #instanceWalks: InstanceWalks;
   readonly #indexes: Indexes;
   readonly #migrations: Migrations;
+  readonly #resumer: TimerResumer;
   readonly #monitor: MachineMonitor;
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
   readonly #surveyed = new WeakSet<KvStore>();
 
   constructor(member: MemberNode, earlier: EarlierLevel, options: TimerOptions) {
     const { node, peers, runtime, machines } = (this.#member = member);
-    const { onTimerFailed = printTimerFailure, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
+    const { printsFailures = true, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
+    const { onTimerFailed = printsFailures ? printTimerFailure : () => undefined } = options;
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
     const jobs = (this.#jobs = new JobQueues(runtime, inOwnContext));
@@ -134,13 +138,19 @@ export class MachineHandler {
       ...parts,
       runner: () => this.outbox.attempts.runnerOfNewEffects,
       outboxCount: (...instance) => this.outbox.keeper.countOf(...instance),
+      hasRoomForFailedTimer: (...command) => this.outbox.keeper.hasRoomForFailedTimer(...command),
     };
     this.proposer = new Proposer(proposing);
     this.tenantWork = new TenantWork(proposing, machines);
+    const failedTimers = new FailedTimerLog(node, [...machines.keys()], printsFailures);
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
-      onFailedWork: (address, failed) => this.outbox.monitor.failed(address, failed),
+      onFailedWork: (address, failed) => {
+        failedTimers.add(address, failed);
+        const { item } = failed;
+        if (item.dueAtMs === undefined && item.failures > 0) this.outbox.monitor.failed(address, item);
+      },
       onTimerFailed: (failure) => inOwnContext(() => onTimerFailed(failure)),
     });
     this.#queries = new Queries({
@@ -158,6 +168,7 @@ export class MachineHandler {
       instancesIn: (...group) => this.#monitor.instancesIn(...group),
     });
     this.#migrations = new Migrations(walking);
+    this.#resumer = new TimerResumer({ ...walking, keeper: this.outbox.keeper });
     this.followed = new FollowedQueries({ ...parts, queries: this.#queries });
     this.#monitor = new MachineMonitor({ ...parts, timers: this.timers }, [...machines.keys()]);
   }
@@ -175,6 +186,7 @@ export class MachineHandler {
       this.outbox.keeper.check();
       this.outbox.attempts.review();
       this.outbox.expiry.check();
+      this.#resumer.check();
       this.#indexes.build();
     }
     this.#migrations.refuseRemovedVersions();

@@ -5,7 +5,7 @@ import { isDatabase } from '../databases/database.js';
 import { isTenantAt } from '../databases/stored-work.js';
 import type { TenantQueue, TenantRoute } from '../databases/tenant-route.js';
 import { type InstanceAddress, STORED_PREFIX } from '../instance/instance-address.js';
-import { MachineCode } from '../instance/machine-code.js';
+import { MachineCode, type NeededCommand } from '../instance/machine-code.js';
 import type { Leadership } from '../leader/leadership.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
@@ -74,6 +74,19 @@ export class MachineTable {
     if (code === undefined && !this.#members.mayBeRun(machine)) throw this.#noMachine(machine);
     if (code?.hasInAnyVersion(command) !== false) return;
     throw invalidArgument('command', `the machine ${shown(machine)} has no command ${shown(command)}`);
+  }
+
+  /** See `Post.parametersOf`. */
+  parametersOf(machine: string, command: string): number {
+    return this.#codes.get(machine)?.parametersOf(command) ?? 0;
+  }
+
+  /** Whether this member has the code for a timer. */
+  canTake({ machine, ...timer }: NeededCommand & { readonly machine: string }): boolean {
+    const code = this.#codes.get(machine);
+    if (code === undefined || !this.#members.haveAllAnswered()) return false;
+    const version = Math.max(this.#members.choice(machine).version, timer.version ?? 0);
+    return code.has('commands', version, timer.name) && code.missingFor(version, timer) === undefined;
   }
 
   /** Undefined for the instance of a typed machine. Throws as `require` does for a tenant whose database is missing. */

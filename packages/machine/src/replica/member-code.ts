@@ -125,10 +125,10 @@ export class MemberCode {
 
   /** @throws {FlotillaError} NotReady until the live members have answered */
   #checkAnswered(): void {
-    if (!this.#haveAllAnswered()) throw notReady('a member has not said yet which commands it has');
+    if (!this.haveAllAnswered()) throw notReady('a member has not said yet which commands it has');
   }
 
-  #haveAllAnswered(): boolean {
+  haveAllAnswered(): boolean {
     for (const node of this.#members) if (!this.#isKnown(node) && this.isAlive(node)) return false;
     return true;
   }
@@ -146,7 +146,7 @@ export class MemberCode {
 
   /** Like `runnersOf`, but undefined where that throws. */
   knownRunnersOf(machine: string): readonly number[] | undefined {
-    return this.#haveAllAnswered() ? this.runnersOf(machine) : undefined;
+    return this.haveAllAnswered() ? this.runnersOf(machine) : undefined;
   }
 
   /** False only if all members have told their code, and none has the machine. */

@@ -1,6 +1,6 @@
 import { checkSize, limitExceeded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { encodeTimer, type EndedWork, type Head, timerIdOf } from '@flotilla/machine-format/internal';
+import { encodeTimer, type Head, timerIdOf, type TimerNotes } from '@flotilla/machine-format/internal';
 
 /** With the parts of its state, an instance stays within the keys that one command may delete. */
 const TIMERS_MAX = 90_000;
@@ -43,24 +43,25 @@ export class TimerChanges implements Timers {
     return this.#changed.has(id) ? this.#changed.get(id) : this.#base.timerOf(id);
   }
 
-  /**
-   * Returns the timer's id.
-   *
-   * @param version That of the machine which wrote the arguments
-   * @throws {FlotillaError} LimitExceeded
-   */
-  set(atMs: number, call: Call, version: number | undefined, work?: EndedWork): string {
+  /** Returns the timer's id. @throws {FlotillaError} LimitExceeded */
+  set(atMs: number, call: Call, notes?: TimerNotes): string {
+    const id = timerIdOf(atMs, this.timersSet, notes);
+    this.add(id, call, notes?.work?.id.length);
+    this.timersSet++;
+    return id;
+  }
+
+  /** Adds a timer under an id that `set` has given. @throws {FlotillaError} LimitExceeded */
+  add(id: string, call: Call, workIdBytes: number = 0): void {
     if (this.timers >= TIMERS_MAX) {
       const message = `an instance can have ${TIMERS_MAX} timers; nothing was changed`;
       throw limitExceeded('timers of one instance', TIMERS_MAX, this.timers + 1, message);
     }
     const timer = encodeTimer(call);
-    this.#count(ENTRY_BYTES + (work?.id.length ?? 0) + timer.length);
-    const id = timerIdOf(atMs, this.timersSet++, version, work);
+    this.#count(ENTRY_BYTES + workIdBytes + timer.length);
     this.timers++;
     this.growth += STORED_BYTES + timer.length;
     this.#changed.set(id, timer);
-    return id;
   }
 
   /** Returns whether the timer was waiting. @throws {FlotillaError} LimitExceeded */

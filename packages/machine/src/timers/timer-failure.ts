@@ -4,7 +4,8 @@ import { shown } from '@flotilla/errors/internal';
 declare const console: { error(...parts: unknown[]): void };
 
 /**
- * A timer whose command threw, or left a value that cannot be stored. It has changed nothing, and does not run again.
+ * A timer whose command threw, or left a value that cannot be stored. It has changed nothing. It is kept as
+ * failed work, and runs again only after `retryWork`.
  */
 export interface TimerFailure extends ScheduledCommand {
   readonly machine: string;

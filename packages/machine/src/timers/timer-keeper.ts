@@ -1,10 +1,10 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import type { KvGroups, KvStore } from '@flotilla/kv';
+import type { OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { HELD_REASON, isHeld } from '../instance/import-hold.js';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
-import type { FailedItem } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
@@ -23,11 +23,20 @@ const RETRY_WITHOUT_CODE_MS = 10_000;
 /** A timer that is due later needs no alarm yet, since `check` comes before (ms). */
 const ALARM_MS_MAX = 1_000;
 
+/** A timer that has thrown, or whose code is missing. */
+export interface FailedTimerWork {
+  readonly item: OutboxItem;
+  /** Whether an operator can retry it. */
+  readonly isKept: boolean;
+  /** With its stack, if it has one. */
+  readonly error: string;
+}
+
 /** What became of the due timers of one instance. */
 export interface TimersRun {
   readonly failures: readonly TimerFailure[];
-  /** Set if the last of them was a `done` or `failed`, which is kept for an operator. */
-  readonly failedWork?: FailedItem | undefined;
+  /** The same for operators, with those whose code is missing. */
+  readonly failedWork?: readonly FailedTimerWork[];
   /** What the next timer waits for, if it is due and could not run. */
   readonly wait: Wait | undefined;
 }
@@ -42,7 +51,7 @@ interface KeeperParts {
   /** Runs the first timers of an instance that are due at a time. Resolves once that is applied. */
   readonly run: (group: number, store: KvStore, address: InstanceAddress, untilMs: number) => Promise<TimersRun>;
   readonly onTimerFailed: (failure: TimerFailure) => void;
-  readonly onFailedWork: (address: InstanceAddress, failed: FailedItem) => void;
+  readonly onFailedWork: (address: InstanceAddress, failed: FailedTimerWork) => void;
 }
 
 /**
@@ -136,8 +145,8 @@ export class TimerKeeper {
     if (isHeld(index.store, key)) return index.wait(key, { for: 'import', reason: HELD_REASON }, runtime.now());
     try {
       const address = addressOfStored(key);
-      const { failures, failedWork, wait } = await run(group, index.store, address, untilMs);
-      if (failedWork !== undefined) onFailedWork(address, failedWork);
+      const { failures, failedWork = [], wait } = await run(group, index.store, address, untilMs);
+      for (const failed of failedWork) onFailedWork(address, failed);
       for (const failure of failures) runtime.nextTurn(() => onTimerFailed(failure));
       if (wait === undefined) index.putBack(key);
       else index.wait(key, wait, runtime.now());

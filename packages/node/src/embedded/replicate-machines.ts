@@ -35,7 +35,7 @@ interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
 export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & {
   /** The result of `defineMachine` or `defineDatabase`. */
   readonly machine: M;
-  /** Called on the leader for each timer whose command threw. Default: the failure goes to the console. */
+  /** Called on the leader for each timer whose command threw. Default: the failure goes to the log or the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
   /** The module `@opentelemetry/api`. With it, commands, effects and messages become spans in their caller's trace. */
   readonly openTelemetry?: OpenTelemetry;

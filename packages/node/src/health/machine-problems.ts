@@ -7,6 +7,11 @@ type Reported = NonNullable<MachinesReport['outbox']>[number];
 type OutboxFinding = Omit<Reported, 'state'> & { readonly state: Reported['state'] | 'parked'; readonly node: number };
 type IndexFinding = NonNullable<MachinesReport['indexes']>[number] & { readonly node: number };
 
+const KINDS = {
+  parked: ['effect', 'effects'],
+  stuck: ['effect or message', 'effects or messages'],
+  failed: ['timer, effect or message', 'timers, effects or messages'],
+} as const;
 const WHY_PARKED = 'members kept dying during the attempts; see flotilla machine work --state parked';
 
 /**
@@ -70,7 +75,7 @@ function findingsIn({ parked = 0, ...reported }: Reported, node: number): Outbox
 function outboxProblem(found: readonly OutboxFinding[]): Problem {
   const { machine, state, reason } = found[0] as OutboxFinding;
   const count = found.reduce((sum, { items }) => sum + items, 0);
-  const [one, many] = state === 'parked' ? ['effect', 'effects'] : ['effect or message', 'effects or messages'];
+  const [one, many] = KINDS[state];
   const items = `${count} ${state} ${count === 1 ? one : many}`;
   const nodes = found.map(({ node }) => node);
   return problem(`outbox_${state}`, `the machine "${machine}" has ${items}: ${reason}`, { nodes });

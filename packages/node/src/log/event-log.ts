@@ -20,6 +20,7 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'effect.parked',
   'effect.result_changed',
   'message.refused',
+  'timer.failed',
 ]);
 
 /** Events of groups are counted for this long, from the first of a name on (ms). */

@@ -8,6 +8,7 @@ import type { CallerParts } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument } from '@flotilla/errors/internal';
 import { backupParts } from '@flotilla/kv/internal/backup';
+import type { RestoreReport } from '@flotilla/machine';
 import { BACKUP_MAGIC } from '@flotilla/protocol/internal';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';
 import {
@@ -17,6 +18,8 @@ import {
   extractTenant,
   PAGE_BYTES,
   replaceTenant,
+  restoreFromBackup,
+  type SourceFile,
   tenantName,
   timerWarning,
 } from '@flotilla/tenants/internal';
@@ -90,6 +93,8 @@ interface CopiedIn {
   /** The size of its file. */
   readonly bytes: number;
   readonly warning: string | undefined;
+  /** Only for a backup. */
+  readonly report?: RestoreReport;
 }
 
 /** Rejects with InvalidArgument if the source is unusable, or is in use. */
@@ -104,14 +109,17 @@ export async function copyFileToTenant(
     if (sourceKey !== undefined)
       throw invalidArgument('sourceKey', `it names a tenant in a backup, and ${path} is none`);
     const warning = await timerWarning(parts.client, key, source.setsTimers);
-    return { bytes: await sendDatabase(parts, key, source, options), warning };
+    return await withDatabase(path, async (file) => {
+      await replaceTenant(parts, key, { file, baseline: source.baseline }, options);
+      return { bytes: file.size, warning };
+    });
   }
   const wanted = sourceKey === undefined ? key : checkTenantKey(sourceKey, databaseOf(key));
   const extracted = join(scratch, `flotilla-tenant-${toHex(parts.runtime.randomBytes(8))}`);
   try {
-    const timers = await onFile('write', extracted, () =>
+    const found = await onFile('write', extracted, () =>
       withFile(extracted, 'wx', async (file) => {
-        const ids = await extractTenant(
+        const tenant = await extractTenant(
           backupParts(gunzipped(chunksOf(path, options.signal), path), path),
           path,
           wanted,
@@ -121,11 +129,13 @@ export async function copyFileToTenant(
           },
         );
         await writeAll(file, NO_WAL.position, NO_WAL.bytes);
-        return ids;
+        return tenant;
       }),
     );
-    const warning = await timerWarning(parts.client, key, timers);
-    return { bytes: await sendDatabase(parts, key, { path: extracted, baseline: 0 }, options), warning };
+    return await withDatabase(extracted, async (file) => ({
+      bytes: file.size,
+      ...(await restoreFromBackup(parts, key, { ...found, file, isTrialCopy: wanted !== key }, options)),
+    }));
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidArgument') || !error.message.includes(extracted)) throw error;
     throw invalidArgument('path', error.details.reason.replaceAll(extracted, `the tenant in ${path}`));
@@ -158,12 +168,8 @@ async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Uin
   }
 }
 
-async function sendDatabase(
-  parts: CallerParts,
-  key: string,
-  { path, baseline }: Pick<TenantSource, 'path' | 'baseline'>,
-  options: InstanceOptions,
-): Promise<number> {
+/** Checks that a file is a whole database which does not change while it is used. */
+async function withDatabase<T>(path: string, use: (file: SourceFile) => Promise<T>): Promise<T> {
   return await onFile('read', path, () =>
     withFile(path, 'r', async (file) => {
       const first = await file.stat();
@@ -183,8 +189,7 @@ async function sendDatabase(
       if (first.size % (256 * high + 65_536 * low) !== 0)
         throw invalidArgument('path', `${path} ends within a page, so it was cut off. Copy it again`);
       await checkWhole(await realpath(path));
-      await replaceTenant(parts, key, { file: { size: first.size, read }, baseline }, options);
-      return first.size;
+      return await use({ size: first.size, read });
     }),
   );
 }

@@ -77,13 +77,14 @@ export function tenantsOnMember(
           scratch: files.scratch,
           setsTimers: setsTimers(database.runner.code.release),
         };
-        const { warning } = await copyFileToTenant(
+        const { warning, report } = await copyFileToTenant(
           callerPartsOf(await client(wait)),
           checkTenantKey(key, name),
           source,
           wait,
         );
         if (warning !== undefined) process.emitWarning(warning, { code: 'FLOTILLA_TIMERS' });
+        return report;
       }),
   };
 }

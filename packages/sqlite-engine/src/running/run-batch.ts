@@ -44,8 +44,8 @@ export function runBatch(connection: PlainConnection, batch: Batch): BatchResult
   }
   const left = outcomes;
   const recorded =
-    book !== undefined && book.orders.length + book.guesses.size > 0
-      ? { orders: book.orders, guesses: book.guesses }
+    book !== undefined && book.orders.length + book.guesses.size + book.cancelledAfterRun.size > 0
+      ? { orders: book.orders, guesses: book.guesses, cancelledAfterRun: book.cancelledAfterRun }
       : undefined;
   return {
     outcomes: requests.map((request) => left.splice(0, request.calls.length)).filter(({ length }) => length > 0),

@@ -4,7 +4,7 @@ import type { Effects } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
-export type { CopyFromOptions, CopyToOptions } from '@flotilla/machine';
+export type { CopyFromOptions, CopyToOptions, RestoreReport } from '@flotilla/machine';
 
 /** The argument of `defineDatabase`. */
 export interface DatabaseDefinition<Commands extends SqlFunctions, Queries extends SqlFunctions> extends Pick<

@@ -1,7 +1,8 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { BackupPart } from '@flotilla/kv/internal/backup';
-import { TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import type { Put } from '@flotilla/machine/internal';
+import { keyWithSuffix, MAILBOX } from '@flotilla/machine-format/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { noteChecksums } from '../files/received-file.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
@@ -14,9 +15,17 @@ export interface PageTarget {
   resize(size: number): Promise<void>;
 }
 
+/** What a backup has of a tenant beside its file. */
+export interface ExtractedTenant {
+  /** When the backup was begun, in ms since 1970. */
+  readonly backupAtMs: number;
+  /** Its timers and its mailbox. */
+  readonly keys: readonly Put[];
+}
+
 /**
- * Writes the file of one tenant, and resolves to the ids of its timers. It reads the whole backup, since a later part
- * may replace an earlier one. Rejects with InvalidArgument if the backup lacks the tenant, and with StorageCorrupt.
+ * Writes the file of one tenant. It reads the whole backup, since a later part may replace an earlier one. Rejects with
+ * InvalidArgument if the backup lacks the tenant, and with StorageCorrupt.
  *
  * @param name That of the backup, for errors
  */
@@ -25,18 +34,22 @@ export async function extractTenant(
   name: string,
   key: string,
   target: PageTarget,
-): Promise<readonly string[]> {
-  const timerPrefix = storedKeyOfTenant(key) + TIMER_PREFIX;
-  let timers: string[] = [];
+): Promise<ExtractedTenant> {
+  const head = storedKeyOfTenant(key);
+  const mailbox = keyWithSuffix(head, MAILBOX);
+  let [keys, backupAtMs] = [[] as Put[], 0];
   let state: 'missing' | 'begun' | 'whole' | 'damaged' = 'missing';
   let [group, ownGroup, checksums] = [0, -1, new PageChecksums()];
   for await (const part of parts) {
     if (part.kind === 'group') ({ group } = part);
-    if (part.kind === 'head' || (part.kind === 'group' && group === ownGroup)) [state, timers] = ['missing', []];
+    if (part.kind === 'head' || (part.kind === 'group' && group === ownGroup)) [state, keys] = ['missing', []];
+    if (part.kind === 'head') backupAtMs = part.head.time;
     for (const pair of part.kind === 'pairs' ? part.pairs : []) {
       const stored = toOneByteString(pair.key);
-      if (!stored.startsWith(timerPrefix)) continue;
-      timers.push(stored.slice(timerPrefix.length));
+      const isInMailbox = stored.startsWith(mailbox);
+      if (!isInMailbox && !stored.startsWith(`${head}/`)) continue;
+      const suffix = isInMailbox ? MAILBOX + stored.slice(mailbox.length) : stored.slice(head.length);
+      keys.push({ suffix, value: new Uint8Array(pair.value) });
       ownGroup = group;
     }
     if (part.kind !== 'tenant') continue;
@@ -54,7 +67,7 @@ export async function extractTenant(
       await target.resize(pages * PAGE_BYTES);
     } else state = 'missing';
   }
-  if (state === 'whole') return timers;
+  if (state === 'whole') return { backupAtMs, keys };
   if (state !== 'damaged') throw invalidArgument('key', `${tenantName(key)} is not in the backup ${name}`);
   const reason = `it has no good copy of ${tenantName(key)}`;
   throw new FlotillaError('StorageCorrupt', {

@@ -66,7 +66,6 @@ export class AcceptedWork {
   }
 
   queueOf(address: TenantAddress): TenantQueue {
-    const { runs } = this.#parts;
     return {
       runTimers: async (untilMs) => {
         const run = await this.#inTurn(address, 'a timer', (waiting) =>
@@ -77,13 +76,7 @@ export class AcceptedWork {
         return { ...run, wait: wait && { ...wait, reason: `${tenantName(address.key)} waits: ${wait.reason}` } };
       },
       deliver: (messages, beforeLog) =>
-        this.#inTurn(address, 'a message', (waiting) =>
-          this.#run(address, waiting, {
-            calls: messages.map(({ call, sender }) => [call, { sender }]),
-            replay: (tenant, batch) => runs.work.replayMessages(instanceOf(tenant), batch, messages),
-            beforeLog,
-          }),
-        ),
+        this.#inTurn(address, 'a message', (waiting) => this.#runMessages(address, waiting, messages, beforeLog)),
       edit: (edit) =>
         new Promise((resolve, fail) => {
           const run: Edit['run'] = async (editor, log) => {
@@ -100,11 +93,45 @@ export class AcceptedWork {
     const { runs } = this.#parts;
     const instance = instanceOf(await runs.prepare(address, true));
     const due = [...dueTimers(instance.store, instance.address.stored, untilMs)];
-    if (due.length === 0) return { failures: [], wait: undefined };
+    if (due[0] === undefined) return { failures: [], wait: undefined };
+    const end = due.findIndex((timer) => runs.work.missingForTimer(instance.address.machine, timer) !== undefined);
+    if (end === 0) {
+      await this.#offerToOthers(address, due[0][1]);
+      const tenant = await runs.prepare(address, true);
+      const { work, result } = runs.work.setTimersAside(instanceOf(tenant), due);
+      if (!(await runs.withoutChange(tenant, 'confirm', []).log({ work }))) throw staleRun();
+      return result;
+    }
     const ids = due.map(([id]) => id);
     return await this.#run(address, waiting, {
-      calls: due.map(([dueTimer, call]) => [call, { dueTimer }]),
+      calls: due.slice(0, end < 0 ? Infinity : end).map(([dueTimer, call]) => [call, { dueTimer }]),
       replay: (tenant, batch) => runs.work.replayTimers(instanceOf(tenant), batch, ids),
+    });
+  }
+
+  async #runMessages(
+    address: TenantAddress,
+    waiting: Waiting,
+    ...[messages, beforeLog]: Parameters<TenantQueue['deliver']>
+  ): ReturnType<TenantQueue['deliver']> {
+    const { work } = this.#parts.runs;
+    const missing = messages.map((message) => work.missingForMessage(this.#member.database, message));
+    const end = missing.findIndex((reason) => reason !== undefined);
+    if (messages[0] !== undefined && missing[0] !== undefined) {
+      await this.#offerToOthers(address, messages[0].call);
+      return { refusals: [], thrown: new Map(), wait: { for: 'code', reason: missing[0] } };
+    }
+    return await this.#run(address, waiting, {
+      calls: messages.slice(0, end < 0 ? Infinity : end).map(({ call, sender }) => [call, { sender }]),
+      replay: (tenant, batch) => work.replayMessages(instanceOf(tenant), batch, messages),
+      beforeLog,
+    });
+  }
+
+  /** For a call that this member's code cannot take. Rejects if it hands the group to a member with other code. */
+  async #offerToOthers({ group }: TenantAddress, call: Call): Promise<void> {
+    await this.#parts.admit(group, [call]).catch((error: unknown) => {
+      if (!isFlotillaError(error, 'InvalidArgument')) throw error;
     });
   }
 

@@ -2,6 +2,7 @@
 import { toHex } from '@flotilla/bytes';
 import { okResult } from '@flotilla/cluster/internal';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
@@ -126,12 +127,13 @@ async function runTasks(
     return withWork(runs.withoutChange(tenant, 'confirm', [[returned(result)]]), work);
   }
   if (task.kind === 'replace') {
-    const { path, baseline } = task;
-    return { ...(await runs.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
+    const { path, baseline, savedWork } = task;
+    const ran = { ...(await runs.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
+    return savedWork === undefined ? ran : await withSavedWork(runs, tenant, ran, savedWork);
   }
   const exists = tenant.record !== undefined;
   if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(tenant)), outcomes: [[returned(true)]] };
-  return runs.withoutChange(tenant, 'remove', [[returned(exists)]]);
+  return withWork(runs.withoutChange(tenant, 'remove', [[returned(exists)]]), runs.work.removalOf(instanceOf(tenant)));
 }
 
 async function runCalls(
@@ -146,6 +148,20 @@ async function runCalls(
     replay: (batch) => runs.work.replayCalls(instanceOf(tenant), batch, requests),
   });
   return ran.replayed === undefined ? ran : withWork({ ...ran, outcomes: ran.replayed.result }, ran.replayed.work);
+}
+
+/** Logs the timers that do not fit into the entry of a restored file, and adds the others to it. */
+async function withSavedWork(runs: TenantRuns, tenant: PreparedTenant, ran: Ran, saved: Uint8Array): Promise<Ran> {
+  try {
+    await runs.work.checkClock(tenant.group);
+    const { staged, work, outcome } = runs.work.restore(instanceOf(tenant), saved);
+    for (const part of staged)
+      if (!(await runs.withoutChange(tenant, 'confirm', []).log({ work: part }))) throw changedMeanwhile();
+    return withWork({ ...ran, outcomes: [[returned(outcome)]] }, work);
+  } catch (error) {
+    ran[Symbol.dispose]();
+    throw withOutcome(toFlotillaError(error), 'definite');
+  }
 }
 
 function withWork(ran: Ran, work: Uint8Array | undefined): Ran {

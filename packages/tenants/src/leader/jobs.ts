@@ -39,7 +39,8 @@ export type Task =
   | { readonly kind: 'work'; readonly call: Call }
   | { readonly kind: 'remove' }
   | { readonly kind: 'vacuum' }
-  | ({ readonly kind: 'replace' } & Pick<LoadOrder, 'path' | 'baseline'>);
+  /** With `savedWork`, it also replaces the timers. See `decodeSavedWork`. */
+  | ({ readonly kind: 'replace'; readonly savedWork?: Uint8Array | undefined } & Pick<LoadOrder, 'path' | 'baseline'>);
 
 export interface WriteJob extends Pick<MigrationOrder, 'given'> {
   /** See `endingOnce`. */

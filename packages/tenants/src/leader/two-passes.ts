@@ -46,7 +46,11 @@ export async function runBothPasses<T>(
         facts = corrected;
         continue;
       }
-      const batch = { nowMs: facts.nowMs, calls: callsOf(jobs, ran) };
+      const batch = {
+        nowMs: facts.nowMs,
+        calls: callsOf(jobs, ran),
+        cancelledAfterRun: ran.recorded?.cancelledAfterRun,
+      };
       const replayed = commands.replay(batch);
       const { firstRefused, removesTenant } = replayed;
       if (firstRefused === undefined && !removesTenant) return (kept = { ...ran, replayed });

@@ -1,4 +1,5 @@
-import { overloaded } from '@flotilla/errors/internal';
+import { checkSize, overloaded } from '@flotilla/errors/internal';
+import { readOrZeros } from '@flotilla/storage/internal';
 import { noSpace } from '../format/tenant-errors.js';
 import type { TenantMember } from '../tenant-member.js';
 import type { FreeSpace } from './free-space.js';
@@ -69,6 +70,15 @@ export class Uploads {
     if (upload?.size !== size) return undefined;
     upload.usedAt = Infinity;
     return upload.path;
+  }
+
+  /** The bytes of a whole upload. @throws {FlotillaError} LimitExceeded */
+  read(id: string, size: number, bytesMax: number): Uint8Array | undefined {
+    checkSize('an upload that is read into memory', size, bytesMax);
+    const upload = this.#uploads.get(id);
+    if (upload?.size !== size) return undefined;
+    using file = this.#member.disk.open(upload.path);
+    return readOrZeros(file, 0, new Uint8Array(size));
   }
 
   forget(id: string): void {

@@ -10,7 +10,21 @@ export type WriteOrder =
   /** Its outcome is false if the leader lacks the upload. */
   | { readonly kind: 'replace'; readonly id: string; readonly size: number; readonly baseline: number }
   /** From release 0.9. Its outcome is false if the tenant is missing. */
-  | { readonly kind: 'vacuum' };
+  | { readonly kind: 'vacuum' }
+  /**
+   * From release 0.10. Like `replace`, with a second upload that has the timers. Its outcome is a `RestoreOutcome`,
+   * false if the leader lacks an upload, and `BELOW_LEVEL`.
+   */
+  | {
+      readonly kind: 'restore';
+      readonly id: string;
+      readonly size: number;
+      readonly workId: string;
+      readonly workSize: number;
+    };
+
+/** The outcome of a restore while the cluster is below level 10. */
+export const BELOW_LEVEL = 'below level';
 
 const id = utf8(32);
 
@@ -18,4 +32,5 @@ export const WRITE_ORDER: Codec<WriteOrder> = union('order for a tenant', {
   upload: [0, { id, offset: varint, bytes: rest }],
   replace: [1, { id, size: varint, baseline: varint }],
   vacuum: [2, {}],
+  restore: [3, { id, size: varint, workId: id, workSize: varint }],
 });

@@ -2,10 +2,12 @@
 import { toHex } from '@flotilla/bytes';
 import { decode, encode } from '@flotilla/bytes/internal';
 import type { InstanceOptions } from '@flotilla/client';
-import { type CallerParts, sendCalls } from '@flotilla/client/internal/machine';
+import { type CallerParts, sendCalls, wasUnreadable } from '@flotilla/client/internal/machine';
 import { malformed, notReady } from '@flotilla/errors/internal';
+import type { RestoreOutcome } from '@flotilla/machine/internal';
 import { settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
 import {
   ADDRESSED_QUESTION,
   type AddressedQuestion,
@@ -17,13 +19,14 @@ import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
 import { CopyRoute } from './copy-route.js';
 import { stepsOfCopy } from './copy-steps.js';
-import { WRITE_ORDER, type WriteOrder } from './order-formats.js';
+import { BELOW_LEVEL, WRITE_ORDER, type WriteOrder } from './order-formats.js';
 
 const UPLOAD_BYTES = 512 * 1_024;
 /** Each change of the leader makes an upload begin anew. */
 const UPLOADS_MAX = 10;
 /** Without a timeout of its own, the last step gets a minute, and this much for each MiB (ms). */
 const REPLACE_MS = { least: 60_000, perMebibyte: 1_000 };
+const LEVEL_WAIT = { questions: 20, pauseMs: 250 };
 
 /** A file that does not change while it is sent. */
 export interface SourceFile {
@@ -58,22 +61,73 @@ export async function replaceTenant(
   { file, baseline }: { readonly file: SourceFile; readonly baseline: number },
   options: InstanceOptions,
 ): Promise<void> {
-  const { size } = file;
-  const order = async (given: WriteOrder, wait: InstanceOptions): Promise<boolean> =>
-    (await sendOrder(parts, 'call', key, { name: given.kind, args: encode(WRITE_ORDER, given) }, wait)) === true;
-  const timeoutMs = timeoutFor(size);
-  for (let upload = 0; upload < UPLOADS_MAX; upload++) {
-    const id = toHex(parts.runtime.randomBytes(8));
-    let isKnown = true;
-    for (let offset = 0; isKnown && offset < size; offset += UPLOAD_BYTES) {
-      const bytes = await file.read(offset, Math.min(UPLOAD_BYTES, size - offset));
-      isKnown = await order({ kind: 'upload', id, offset, bytes }, options);
+  await sendWithFiles(parts, key, [file], ([id = '']) => ({ kind: 'replace', id, size: file.size, baseline }), options);
+}
+
+/** The same for a tenant from a backup. Call it only after `canRestoreTimers`. @param work See `decodeSavedWork` */
+export async function restoreTenant(
+  parts: CallerParts,
+  key: string,
+  { file, work }: { readonly file: SourceFile; readonly work: Uint8Array },
+  options: InstanceOptions,
+): Promise<RestoreOutcome> {
+  const read: SourceFile['read'] = async (offset, length) => work.subarray(offset, offset + length);
+  const orderFor = ([id = '', workId = '']: readonly string[]): WriteOrder => ({
+    kind: 'restore',
+    id,
+    size: file.size,
+    workId,
+    workSize: work.length,
+  });
+  const outcome = await sendWithFiles(parts, key, [file, { size: work.length, read }], orderFor, options);
+  if (outcome === BELOW_LEVEL) throw notReady('the new leader does not know of cluster level 10; nothing was changed');
+  return outcome as RestoreOutcome;
+}
+
+/** False while a member runs release 0.9, or holds the cluster below level 10. */
+export async function canRestoreTimers(parts: CallerParts, key: string, options: InstanceOptions): Promise<boolean> {
+  const withoutUploads: WriteOrder = { kind: 'restore', id: '', size: 0, workId: '', workSize: 0 };
+  try {
+    // The first question makes a new cluster raise its level.
+    for (let asked = 0; asked < LEVEL_WAIT.questions; asked++) {
+      if ((await sendWriteOrder(parts, key, withoutUploads, options)) !== BELOW_LEVEL) return true;
+      await delay(parts.runtime, LEVEL_WAIT.pauseMs, options.signal);
     }
-    if (isKnown && (await order({ kind: 'replace', id, size, baseline }, { timeoutMs, ...options }))) return;
+  } catch (error) {
+    if (!wasUnreadable(error)) throw error;
+  }
+  return false;
+}
+
+/** Uploads files, and resolves to the outcome of the order that names them. */
+async function sendWithFiles(
+  parts: CallerParts,
+  key: string,
+  files: readonly SourceFile[],
+  orderFor: (ids: readonly string[]) => WriteOrder,
+  options: InstanceOptions,
+): Promise<unknown> {
+  const timeoutMs = timeoutFor(files.reduce((sum, { size }) => sum + size, 0));
+  for (let upload = 0; upload < UPLOADS_MAX; upload++) {
+    const uploads = files.map((file) => ({ file, id: toHex(parts.runtime.randomBytes(8)) }));
+    let isKnown = true;
+    for (const { file, id } of uploads) {
+      for (let offset = 0; isKnown && offset < file.size; offset += UPLOAD_BYTES) {
+        const bytes = await file.read(offset, Math.min(UPLOAD_BYTES, file.size - offset));
+        isKnown = (await sendWriteOrder(parts, key, { kind: 'upload', id, offset, bytes }, options)) === true;
+      }
+    }
+    const order = orderFor(uploads.map(({ id }) => id));
+    const outcome = isKnown && (await sendWriteOrder(parts, key, order, { timeoutMs, ...options }));
+    if (outcome !== false && outcome !== undefined) return outcome;
   }
   throw notReady(
     `the leader of ${tenantName(key)} has changed, or its disk has failed, during ${UPLOADS_MAX} uploads; nothing was changed`,
   );
+}
+
+function sendWriteOrder(parts: CallerParts, key: string, order: WriteOrder, wait: InstanceOptions): Promise<unknown> {
+  return sendOrder(parts, 'call', key, { name: order.kind, args: encode(WRITE_ORDER, order) }, wait);
 }
 
 /** For a step that writes a whole file of that size. */

@@ -197,6 +197,19 @@ type OutboxEvent =
       readonly id: string;
       readonly handled: boolean;
       readonly error: string;
+    }
+  /**
+   * The command of a timer has thrown, or is missing from the code. `kept` says whether the timer is kept as failed
+   * work, so that it can be retried.
+   */
+  | {
+      readonly name: 'timer.failed';
+      readonly machine: string;
+      readonly key: string;
+      readonly command: string;
+      readonly id: string;
+      readonly kept: boolean;
+      readonly error: string;
     };
 
 /** A structured event of a node. Names and fields are stable, and fields are only ever added. */

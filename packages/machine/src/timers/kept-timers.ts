@@ -1,0 +1,78 @@
+// A timer that has failed, or that the code cannot take, is kept as failed work of its instance.
+import {
+  AWAITED_PREFIX,
+  decodeValue,
+  encodeChecked,
+  FAILED_PREFIX,
+  type Failure,
+  KEPT_TIMER_PREFIX,
+  publicItemOf,
+  type StoredOutboxItem,
+  takenByTimer,
+  timeOfTimer,
+  TRACE_CONTEXT_PREFIX,
+  versionOfTimer,
+  workOfTimer,
+} from '@flotilla/machine-format/internal';
+import type { Call } from '@flotilla/protocol/internal';
+import type { Put } from '../instance/change-entry.js';
+import type { NeededCommand } from '../instance/machine-code.js';
+import { itemName } from '../outbox/outgoing.js';
+import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
+import type { FailedTimerWork } from './timer-keeper.js';
+
+export function neededBy(timerId: string, { name }: Call): NeededCommand {
+  return { name, version: versionOfTimer(timerId), argumentsTaken: takenByTimer(timerId) };
+}
+
+/** Keeps a due timer until its code is back. @param missing What the code lacks */
+export function setAside(
+  outbox: ProposedOutbox,
+  id: string,
+  call: Call,
+  missing: string,
+  nowMs: number,
+): FailedTimerWork {
+  const error = { name: 'MissingCodeError', message: missing };
+  const item = { ...itemOfTimer(id, call, error, nowMs), failures: 0, awaitsCode: true };
+  dropTimer(outbox, id);
+  outbox.keepTimer(item);
+  return { item: publicItemOf(item), isKept: true, error: `${error.name}: ${missing}` };
+}
+
+/** Deletes a timer with its trace context. */
+export function dropTimer(outbox: ProposedOutbox, id: string): void {
+  outbox.changes.dropTimer(id);
+  if (outbox.read(TRACE_CONTEXT_PREFIX + id) !== undefined) outbox.changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
+}
+
+/** The item for a timer. That of a `done` or `failed` has the id of its effect or message. */
+export function itemOfTimer(timerId: string, { name, args }: Call, error: Failure, nowMs: number): StoredOutboxItem {
+  const argumentsTaken = takenByTimer(timerId);
+  return {
+    ...(workOfTimer(timerId) ?? { id: timerId, dueAtMs: timeOfTimer(timerId), isMarked: true }),
+    name,
+    args: decodeValue(args) as unknown[],
+    isCommand: true,
+    version: versionOfTimer(timerId),
+    ...(argumentsTaken > 0 && { argumentsTaken }),
+    createdAtMs: Math.floor(nowMs),
+    failedAtMs: Math.floor(nowMs),
+    failures: 1,
+    error,
+  };
+}
+
+/** The keys of a kept timer: its item, and the mark that ties it to this instance and to no successor. */
+export function suffixesOfKeptTimer(id: string): readonly [item: string, mark: string] {
+  return [KEPT_TIMER_PREFIX + id, AWAITED_PREFIX + id];
+}
+
+export function putsOfKeptItem(item: StoredOutboxItem): readonly Put[] {
+  const suffix =
+    item.dueAtMs === undefined ? FAILED_PREFIX + itemName(item.createdAtMs, item.id) : KEPT_TIMER_PREFIX + item.id;
+  return [
+    { suffix, value: encodeChecked(item) },
+    { suffix: AWAITED_PREFIX + item.id, value: new Uint8Array(0) },
+  ];
+}

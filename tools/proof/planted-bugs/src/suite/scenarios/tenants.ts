@@ -37,7 +37,7 @@ export const TENANT_SCENARIOS: Scenarios = {
     workload: { clients: 3, pauseMs: 50 },
     play: () => Promise.resolve(),
   },
-  'tenants-get-releases': RELEASES,
+  'tenants-get-releases': { ...RELEASES, seed: 4 },
   // A member that has just refused its release still leads a group, and gets the calls of the others.
   'leader-refuses-its-release': { ...RELEASES, seed: 3 },
 };

@@ -39,5 +39,5 @@ export const TENANT_SCENARIOS: Scenarios = {
   },
   'tenants-get-releases': { ...RELEASES, seed: 4 },
   // A member that has just refused its release still leads a group, and gets the calls of the others.
-  'leader-refuses-its-release': { ...RELEASES, seed: 3 },
+  'leader-refuses-its-release': { ...RELEASES, seed: 15 },
 };

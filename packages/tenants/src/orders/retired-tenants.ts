@@ -1,4 +1,4 @@
-// A team must be able to delete the customers of a database that its program no longer has. That needs none of its code.
+// A team must be able to delete the customers of a database that its program no longer has. That needs no code.
 import { okResult } from '@flotilla/cluster/internal';
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
 import { returned } from '@flotilla/machine-format/internal';

@@ -78,13 +78,26 @@ describe('the cluster level', () => {
 
   test('does not rise while a member is offline', async () => {
     const world = new ClusterWorld();
-    const [, , c] = await world.startCluster('a', 'b', 'c');
+    const [a, b, c] = ['a', 'b', 'c'].map((name) => world.node(name)) as [
+      ClusterWorldNode,
+      ClusterWorldNode,
+      ClusterWorldNode,
+    ];
+    const seeds = [a, b, c].map(({ address }) => address);
+    for (const node of [a, b, c]) await node.start({ seeds, ...(node === a && EARLIER) });
+    await world.allReady(a, b, c);
     await world.until(() => world.settled(3));
-    c?.crash();
+    c.crash();
+    await a.stop();
+    await a.start({ seeds });
     await world.virtual.advance(120_000);
     expect(levels(world)).toEqual([1, 1]);
-    expect(world.running[0]?.node.status().levelHeldBackBy).toEqual([3]);
-    await c?.start();
+    expect(world.running[0]?.node.status().levelHeldBackBy).toEqual(
+      [...world.running[0]!.node.topology().nodes.values()]
+        .filter(({ addresses }) => addresses.includes(c.address))
+        .map(({ id }) => id),
+    );
+    await c.start();
     await world.until(() => levels(world).join() === '10,10,10');
   });
 

@@ -23,9 +23,9 @@ async function idle(seed = 1): Promise<Idle> {
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(3) && (world.leader(0)?.node.groupStatus(0).members.length ?? 0) === 3);
   await world.until(() => allQuiescent(world));
-  // The last step that a new cluster takes by itself.
   await world.until(() => nodes.every(({ node }) => node.mayUse(CLUSTER_LEVEL)));
-  await world.virtual.advance(10_000);
+  // A new cluster takes its last steps in its first minute.
+  await world.virtual.advance(60_000);
   await world.until(() => allQuiescent(world));
   return { world, nodes, groups: [0, 1, 2, 3] };
 }

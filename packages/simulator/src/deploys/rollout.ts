@@ -14,16 +14,22 @@ const TIMES = { poll: 200, between: 1_000 };
  */
 export class Rollout {
   /** The good releases that members have been given, in their order. */
-  readonly history: Release[] = [FIRST_RELEASE];
+  readonly history: Release[];
   /** The last one that has reached all members. A new computer starts with it. */
-  current: Release = FIRST_RELEASE;
+  current: Release;
   readonly #cluster: SimulatedCluster;
   readonly #processes: ReadonlyMap<string, TenantProcess>;
   /** The computers that have been given the next release. */
   readonly #given = new Map<string, Release>();
   #state: 'running' | 'paused' | 'finishing' = 'running';
 
-  constructor(cluster: SimulatedCluster, processes: ReadonlyMap<string, TenantProcess>) {
+  constructor(
+    cluster: SimulatedCluster,
+    processes: ReadonlyMap<string, TenantProcess>,
+    first: Release = FIRST_RELEASE,
+  ) {
+    this.history = [first];
+    this.current = first;
     this.#cluster = cluster;
     this.#processes = processes;
   }
@@ -39,7 +45,7 @@ export class Rollout {
       await delay(this.#cluster.director, TIMES.between);
       if (this.#state !== 'running') return;
       this.#cluster.story.note(`operator: deploys the release "${release.name}"`);
-      await (release.isBad ? this.#tryBad(release) : this.#roll(release));
+      await (release.isBad ? this.#tryBad(release) : this.roll(release));
       this.#cluster.injected(`release: ${release.name}`);
     }
   }
@@ -62,7 +68,8 @@ export class Rollout {
     this.#state = 'finishing';
   }
 
-  async #roll(release: Release): Promise<void> {
+  /** Gives a good release to all members. */
+  async roll(release: Release): Promise<void> {
     this.history.push(release);
     const next = (): SimulatedNode | undefined =>
       [...this.#cluster.nodes.values()].find(({ name }) => !this.#given.has(name));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulate, type SimulateOptions } from '../simulate.js';
-import { deploySubject } from './deploy-subject.js';
+import { deploySubject, mistakeSubject } from './deploy-subject.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -18,3 +18,19 @@ test.for([
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect([...result.counts.keys()].filter((kind) => kind.startsWith('release: '))).toHaveLength(11);
 });
+
+test.for([1, 3])(
+  'after bad releases, restores and a retry, each tenant has one recurring job, with seed %i',
+  async (seed) => {
+    const result = await simulate({
+      ...PLAN,
+      nodes: 3,
+      subject: await mistakeSubject(),
+      seeds: { from: seed, to: seed },
+    });
+    expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+    expect([...result.counts.keys()]).toEqual(
+      expect.arrayContaining(['retry: Error', 'retry: RestoredError', 'retry: MissingCodeError']),
+    );
+  },
+);

@@ -1,4 +1,5 @@
 import { DeployWorkload } from '../deploys/deploy-workload.js';
+import { MistakeWorkload } from '../deploys/mistake-workload.js';
 import type { Subject } from './subject.js';
 import { tenantSubject } from './tenant-subject.js';
 
@@ -9,5 +10,14 @@ export function deploySubject(): Promise<Subject> {
   return tenantSubject({
     releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
     workload: (context, members) => (workload = new DeployWorkload(context, members)),
+  });
+}
+
+/** The same with releases that throw or are taken back, and with tenants that are restored from backups. */
+export function mistakeSubject(): Promise<Subject> {
+  let workload: MistakeWorkload;
+  return tenantSubject({
+    releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
+    workload: (context, members) => (workload = new MistakeWorkload(context, members)),
   });
 }

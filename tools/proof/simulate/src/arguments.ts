@@ -6,6 +6,7 @@ import {
   deploySubject,
   diskSubject,
   kvSubject,
+  mistakeSubject,
   searchSubject,
   shopSubject,
   tenantSubject,
@@ -62,6 +63,7 @@ export type SubjectName =
   | 'disk'
   | 'tenants'
   | 'deploys'
+  | 'mistakes'
   | 'databases';
 
 const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
@@ -74,6 +76,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   disk: diskSubject,
   tenants: tenantSubject,
   deploys: deploySubject,
+  mistakes: mistakeSubject,
   databases: databaseSubject,
 };
 

@@ -1,6 +1,6 @@
 // Starts three servers, and serves the page that joins them. Usage: node serve.ts [--port 7450] [--websocket]
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -50,7 +50,7 @@ for (const [at, server] of servers.entries()) {
   routes.set(`POST /stop/${at}`, async () => json((await server.kill()) ?? 'stopped'));
 }
 
-http.on('request', async ({ method, url, headers }, response) => {
+async function answer({ method, url, headers }: IncomingMessage, response: ServerResponse): Promise<unknown> {
   const route = routes.get(`${method} ${url}`);
   // Other sites must neither read the page's key nor stop a server.
   if (`http://${headers.host}` !== origin) return response.writeHead(302, { location: origin }).end();
@@ -58,13 +58,14 @@ http.on('request', async ({ method, url, headers }, response) => {
   if (route === undefined) return response.writeHead(404).end();
   const [type, body] = await route();
   return response.writeHead(200, { 'content-type': type }).end(body);
-});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-  process.on(signal, async () => {
-    await Promise.all(servers.map((server) => server.kill()));
-    rmSync(folder, { recursive: true, force: true });
-    process.exit();
-  });
 }
+http.on('request', (request, response) => void answer(request, response));
+
+async function end(): Promise<never> {
+  await Promise.all(servers.map((server) => server.kill()));
+  rmSync(folder, { recursive: true, force: true });
+  process.exit();
+}
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void end());
 if (note !== '') console.log(note);
 console.log(`Open ${origin}/ in a browser. Ctrl-C stops the servers, and deletes their data.`);

@@ -16,6 +16,7 @@ export {
 export type { ClusterRecoveryReport, ReplicaRecovery } from './control-plane/recovery/recovery-report.js';
 export { restoreCluster, type RestoreClusterOptions } from './control-plane/recovery/restored-cluster.js';
 export type { StoppedNode } from './control-plane/recovery/stopped-node.js';
+export type { UncopiedSink } from './host/group/completion-sink.js';
 export { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from './host/group/group-options.js';
 export { groupStopped, nodeIdCollision } from './host/errors.js';
 export { checkStateMachine, checkWait, TIMED } from './host/options/argument-checks.js';

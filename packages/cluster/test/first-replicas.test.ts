@@ -6,9 +6,9 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 const COMMAND = utf8Encode('first');
 const NOT_READY = { code: 'NotReady', outcome: 'definite' };
 
-function seedsOf(names: string, config = {}) {
+function seedsOf(names: string, config = {}, seed = 1) {
   const seeds = names.split('').map((name) => `mem://${name}:1`);
-  const world = new ClusterWorld({ config: { numGroups: 2, seeds, ...config } });
+  const world = new ClusterWorld({ seed, config: { numGroups: 2, seeds, ...config } });
   const nodes = names.split('').map((name) => world.node(name));
   return { world, nodes: nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode] };
 }
@@ -97,6 +97,53 @@ test('two of three seeds both store each write, and the third becomes a voter wh
   await world.allReady(a, b);
   expect([votersOf(a), votersOf(b)].flat()).toEqual([2, 2, 2, 2, 2, 2]);
   await c.start();
+  await world.until(() => world.settled(3));
+});
+
+test('a third seed that starts late is ready only once it votes', async () => {
+  const { world, nodes } = seedsOf('abc', { label: ['zone=one'] });
+  const [a, b, c] = nodes;
+  for (const node of [a, b]) await node.start();
+  await world.until(() => a.running?.mayUse(CLUSTER_LEVEL) === true, 600_000);
+  await c.start();
+  await world.until(() => c.node.readiness().every(({ ok }) => ok));
+  expect(votersOf(a)).toEqual([3, 3, 3]);
+});
+
+test.for(['b', 'bc'])('seeds that never vote are not waited for as voters: %s', async (nonVoters) => {
+  const { world, nodes } = seedsOf('abc');
+  for (const node of nodes) await node.start({ voter: !nonVoters.includes(node.name) });
+  await world.allReady(...nodes);
+  expect(votersOf(nodes[0])).toEqual([1, 1, 1]);
+});
+
+test('the first replicas are spread over the zones, also without a rebalancer', async () => {
+  const { world, nodes } = seedsOf('abcdef', { rebalanceIntervalMs: 0 });
+  const zoneOf = (name = ''): number => Math.floor('abcdef'.indexOf(name) / 2);
+  for (const node of nodes) await node.start({ nodeName: node.name, label: [`zone=z${zoneOf(node.name)}`] });
+  await world.allReady(...nodes);
+  const { node } = nodes[0];
+  const zonesOf = (group: number): Set<number> =>
+    new Set(
+      node
+        .routing()
+        .groups.get(group)
+        ?.voters.map((id) => zoneOf(node.topology().nodes.get(id)?.name)),
+    );
+  await world.until(() => zonesOf(1).size === 3 && zonesOf(2).size === 3);
+});
+
+test.for([1, 2, 3, 4, 5, 6, 7, 8])('seeds that start, crash and return at any time end up ready: %i', async (seed) => {
+  const { world, nodes } = seedsOf('abc', { rebalanceIntervalMs: 0 }, seed);
+  const prng = world.virtual.prng.fork('starts');
+  for (let step = 0; step < 12; step++) {
+    const node = prng.pick(nodes);
+    if (node.running === undefined) await node.start();
+    else if (prng.chance(0.4)) node.crash();
+    await world.virtual.advance(prng.pick([1, 5, 20, 100, 400, 2_000]));
+  }
+  for (const node of nodes) if (node.running === undefined) await node.start();
+  await world.allReady(...nodes);
   await world.until(() => world.settled(3));
 });
 

@@ -1,5 +1,5 @@
-// JavaScript drops an argument for which a function has no parameter. After a release is taken back, its timers, effects
-// and messages would so lose their new arguments in silence. Each therefore notes how many its function has taken.
+// JavaScript drops an argument for which a function has no parameter. After a release is taken back, its work would
+// lose its new arguments in silence. So each timer, effect and message notes how many its function has taken.
 import {
   type Function as FunctionNode,
   type ObjectExpression,

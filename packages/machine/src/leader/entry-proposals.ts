@@ -1,6 +1,5 @@
 import { ByteReader } from '@flotilla/bytes';
-import type { ProposalSink } from '@flotilla/cluster';
-import { stopReplica } from '@flotilla/cluster/internal';
+import { stopReplica, type UncopiedSink } from '@flotilla/cluster/internal';
 import { InvariantViolation } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
@@ -195,7 +194,7 @@ export class EntryProposals {
   log(group: number, operation: CallOperation, ended?: (isCommitted: boolean) => void): Promise<boolean> {
     const envelope = encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: 0, operation }) });
     return new Promise((resolve, reject) => {
-      const sink: ProposalSink = {
+      const sink: UncopiedSink = {
         leavesBytesUnchanged: true,
         applied(_slot, _group, _index, _term, result) {
           ended?.(true);

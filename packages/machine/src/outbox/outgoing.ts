@@ -66,7 +66,7 @@ export interface OutgoingParts {
   readonly now: number;
   /** The trace context of the run. */
   readonly trace?: string | undefined;
-  /** The suffixes of the keys of an effect that an earlier run has ordered, or of a kept timer. Empty if it has ended. */
+  /** The suffixes of the keys of an earlier run's effect, or of a kept timer. Empty if it has ended. */
   readonly keysOfWork?: (id: string) => readonly string[];
 }
 

@@ -191,6 +191,12 @@ export class ProposedOutbox {
       this.changes.puts.push({ suffix: TRACE_SUFFIX, value: traceWith(this.read(TRACE_SUFFIX), failures, nowMs) });
   }
 
+  /** Deletes a timer that waits, with its trace context. */
+  dropTimer(id: string): void {
+    this.changes.dropTimer(id);
+    if (this.read(TRACE_CONTEXT_PREFIX + id) !== undefined) this.changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
+  }
+
   /** Keeps the item of a timer as failed work. */
   keepTimer(item: StoredOutboxItem): void {
     const puts = putsOfKeptItem(item);

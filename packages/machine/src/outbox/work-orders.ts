@@ -3,7 +3,6 @@ import { badArgument } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { encodeChecked, FAILED_PREFIX, type Failure, workOfTimer } from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
-import { dropTimer } from '../timers/kept-timers.js';
 import { NO_RUNNER, withOutcome } from './effect-item.js';
 import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
 import type { ProposedOutbox, StoredItem } from './proposed-outbox.js';
@@ -41,7 +40,7 @@ export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
 function dropWaitingTimer(outbox: ProposedOutbox, id: string): boolean {
   const { changes } = outbox;
   if (changes.state.current.version === 0 || changes.timers.timerOf(id) === undefined) return false;
-  dropTimer(outbox, id);
+  outbox.dropTimer(id);
   return true;
 }
 

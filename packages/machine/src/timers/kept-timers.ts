@@ -6,11 +6,9 @@ import {
   FAILED_PREFIX,
   type Failure,
   KEPT_TIMER_PREFIX,
-  publicItemOf,
   type StoredOutboxItem,
   takenByTimer,
   timeOfTimer,
-  TRACE_CONTEXT_PREFIX,
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
@@ -18,32 +16,9 @@ import type { Call } from '@flotilla/protocol/internal';
 import type { Put } from '../instance/change-entry.js';
 import type { NeededCommand } from '../instance/machine-code.js';
 import { itemName } from '../outbox/outgoing.js';
-import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
-import type { FailedTimerWork } from './timer-keeper.js';
 
 export function neededBy(timerId: string, { name }: Call): NeededCommand {
   return { name, version: versionOfTimer(timerId), argumentsTaken: takenByTimer(timerId) };
-}
-
-/** Keeps a due timer until its code is back. @param missing What the code lacks */
-export function setAside(
-  outbox: ProposedOutbox,
-  id: string,
-  call: Call,
-  missing: string,
-  nowMs: number,
-): FailedTimerWork {
-  const error = { name: 'MissingCodeError', message: missing };
-  const item = { ...itemOfTimer(id, call, error, nowMs), failures: 0, awaitsCode: true };
-  dropTimer(outbox, id);
-  outbox.keepTimer(item);
-  return { item: publicItemOf(item), isKept: true, error: `${error.name}: ${missing}` };
-}
-
-/** Deletes a timer with its trace context. */
-export function dropTimer(outbox: ProposedOutbox, id: string): void {
-  outbox.changes.dropTimer(id);
-  if (outbox.read(TRACE_CONTEXT_PREFIX + id) !== undefined) outbox.changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
 }
 
 /** The item for a timer. That of a `done` or `failed` has the id of its effect or message. */

@@ -13,7 +13,7 @@ test('the stuck work of all members is summed up in one problem, and their faile
   const failed = { machine: 'shop', state: 'failed', items: 1, reason: 'the message "credit"' } as const;
   expect(problemsOf({ outbox: [stuck, failed] }, undefined, { outbox: [stuck] })).toEqual([
     ['outbox_stuck', 'the machine "shop" has 4 stuck effects or messages: the effect "charge" fails', [1, 3]],
-    ['outbox_failed', 'the machine "shop" has 1 failed effect or message: the message "credit"', [1]],
+    ['outbox_failed', 'the machine "shop" has 1 failed timer, effect or message: the message "credit"', [1]],
   ]);
 });
 

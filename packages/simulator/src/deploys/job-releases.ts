@@ -32,7 +32,7 @@ const COMMANDS = {
 };
 const QUERIES = { runs: (db: Database): number => jobIn(db).runs };
 
-function releaseWith(name: string, run: (db: Database, step: number) => void): Release {
+function releaseWith(name: string, run: (db: Database, step?: number) => void): Release {
   const migrations = ["CREATE TABLE job (timer TEXT, runs INTEGER); INSERT INTO job VALUES ('', 0)"];
   const code = { migrations, commands: { ...COMMANDS, run }, queries: QUERIES };
   return { name, isBad: false, features: [], migrations: [], code };

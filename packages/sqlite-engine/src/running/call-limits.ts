@@ -3,7 +3,7 @@ import { shown } from '@flotilla/errors/internal';
 import { endlessCall } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { endedCall } from '@flotilla/tenants/internal';
+import { endedCall, RECURSION_MS } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import type { TenantWrites } from './tenant-writes.js';
 
@@ -44,7 +44,9 @@ export class CallLimits {
   /** Call it before each statement. */
   readonly checkCall = (): void => {
     const { recursionMs, writes } = this.#limits;
-    const limitMs = writes?.hasTried === true ? BACKFILL_FACTOR * recursionMs : recursionMs;
+    // After one slow call, the healthy calls of that function must keep their usual time.
+    const usualMs = recursionMs === RECURSION_MS.repeatedQuery ? RECURSION_MS.query : recursionMs;
+    const limitMs = writes?.hasTried === true ? BACKFILL_FACTOR * usualMs : usualMs;
     const ms = limitMs === Infinity ? 0 : systemRuntime.now() - this.#begunAt;
     if (ms > limitMs) this.stop ??= endlessLoop(this.#call.name, limitMs, ms);
     this.#throwIfStopped();

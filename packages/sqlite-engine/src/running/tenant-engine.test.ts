@@ -1,7 +1,7 @@
 import { temporaryFolder } from '@flotilla/fleet';
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { RunOrder } from '@flotilla/tenants/internal';
+import { RECURSION_MS, type RunOrder } from '@flotilla/tenants/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Database } from '../database-api.js';
 import { migrationOf } from '../migrations/migration-files.js';
@@ -35,6 +35,9 @@ const FUNCTIONS = {
   queries: {
     read,
     loop,
+    readOften(db: Database, sql: string) {
+      for (const until = performance.now() + 2 * RECURSION_MS.repeatedQuery; performance.now() < until;) read(db, sql);
+    },
     readEndlessly(db: Database, sql: string) {
       for (const _ of db.prepare(sql).iterate());
     },
@@ -108,6 +111,12 @@ test('the limit on recursion is for each statement, and not for their sum', asyn
   using run = engine.run(
     orderOf('commands', [['repeat', ENDLESS.replace('FROM n)', 'FROM n LIMIT 2000)')]], { recursionMs: 500 }),
   );
+  expect(settle(run.outcomes[0]![0]!)).toBeUndefined();
+});
+
+test('a query whose last run has not ended keeps its usual time for statements that are not recursive', async () => {
+  const { engine, orderOf } = await newEngine();
+  using run = engine.run(orderOf('queries', [['readOften', 'SELECT 1']], { recursionMs: RECURSION_MS.repeatedQuery }));
   expect(settle(run.outcomes[0]![0]!)).toBeUndefined();
 });
 

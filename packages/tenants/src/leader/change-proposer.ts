@@ -1,5 +1,6 @@
 import { decodeSessionResult } from '@flotilla/cluster';
 import { encodeJointEnvelope } from '@flotilla/cluster/internal';
+import type { UncopiedSink } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import type { Steps } from '@flotilla/machine-format/internal';
@@ -133,16 +134,12 @@ export class ChangeProposer {
       for (const step of beforeLog?.() ?? []) await step;
       try {
         const [index, result] = await new Promise<[number, Uint8Array]>((resolve, reject) => {
-          node.submit(
-            group,
-            bytes,
-            {
-              leavesBytesUnchanged: true,
-              applied: (_slot, _group, at, _term, given) => resolve([at, given]),
-              failed: (_slot, error) => reject(error),
-            },
-            0,
-          );
+          const sink: UncopiedSink = {
+            leavesBytesUnchanged: true,
+            applied: (_slot, _group, at, _term, given) => resolve([at, given]),
+            failed: (_slot, error) => reject(error),
+          };
+          node.submit(group, bytes, sink, 0);
         });
         return decodeSessionResult(result).length === 0 ? index : undefined;
       } catch (error) {

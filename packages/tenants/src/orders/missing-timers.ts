@@ -1,4 +1,4 @@
-// Timers are not in a tenant's file. After a `copyFrom` that brings none, its rows may therefore wait for timers that it does not have.
+// Timers are not in a tenant's file. After a `copyFrom` that brings none, its rows may wait for timers in vain.
 import type { Keyspace } from '@flotilla/client';
 import { decodeHead, WORK_SUFFIX } from '@flotilla/machine-format/internal';
 import type { Release } from '../deploys/release.js';

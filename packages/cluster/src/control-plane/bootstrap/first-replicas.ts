@@ -2,14 +2,15 @@
 // so the cluster takes none. See "Creating, joining and restarting" in docs/internals/host.md.
 import { notReady } from '@flotilla/errors/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
+import { METADATA_GROUP } from '@flotilla/routing';
 import { votersAtRest } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP } from '../control/member-requests.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { raiseLevelWithout } from '../members/level-raising.js';
+import { isBeingFounded } from '../metadata/being-founded.js';
 import type { ClusterChange } from '../metadata/cluster-change.js';
 import { simpleChange } from '../placement/placement-plan.js';
-import { isBeingFounded } from '../metadata/being-founded.js';
 import { countServers, type SeedFindings } from './seed-survey.js';
 
 /** Options for `FirstReplicas`. */
@@ -48,10 +49,10 @@ export class FirstReplicas {
     const { config, metadata, peers, surveySeeds } = this.#options;
     if (!config.forceBootstrap) {
       this.#checkPromotions();
-      const hasAllSeeds = this.#checkSeeds(await surveySeeds());
+      const { hasAllSeeds, needsSecondVoters } = this.#checkSeeds(await surveySeeds());
       // A server may have joined during the survey.
       this.#checkPromotions();
-      await this.#addSecondVoters();
+      if (needsSecondVoters) await this.#addSecondVoters();
       if (!metadata.acting) throw notReady('the leader of group 0 ends the founding');
       await this.#untilVotersKnowEachOther();
       // A voter that is down holds the level back, so it must rise before the first write.
@@ -83,7 +84,7 @@ export class FirstReplicas {
   #checkPromotions(): void {
     const { metadata, peers } = this.#options;
     const { targets, replicationFactor } = metadata.state;
-    if (!peers.all().some(({ id, voter }) => voter && peers.isAlive(id))) throw notReady('the founder is alone');
+    if (!peers.all().some(({ id }) => peers.isAlive(id))) throw notReady('the founder is alone');
     for (const group of targets.keys()) {
       const possible = votersAtRest(group, this.#candidates(group).length, replicationFactor);
       if ((this.#voters(group)?.length ?? 0) < possible) throw notReady(`group ${group} is getting its voters`);
@@ -91,19 +92,22 @@ export class FirstReplicas {
   }
 
   /**
-   * Returns whether all seeds are members.
+   * A seed counts as a voter until it has joined as none.
    *
-   * @throws NotReady unless a majority of the seeds are members, and no other seed is about to join
+   * @throws NotReady unless a majority of the voting seeds are members, and no other seed is about to join
    */
-  #checkSeeds(findings: SeedFindings): boolean {
-    const { runtime, config, peers } = this.#options;
+  #checkSeeds(findings: SeedFindings): Record<'hasAllSeeds' | 'needsSecondVoters', boolean> {
+    const { runtime, config, metadata, peers } = this.#options;
     const { running, all } = countServers(findings, config.founders);
-    const members = 1 + peers.all().filter(({ id }) => peers.isAlive(id)).length;
-    if (members * 2 <= all) throw notReady(`${members} of ${all} seeds are members`);
+    const others = peers.all().filter(({ id }) => peers.isAlive(id));
+    const [members, voters] = [1 + others.length, 1 + others.filter(({ voter }) => voter).length];
+    const intended = all - (members - voters);
+    const needsSecondVoters = votersAtRest(METADATA_GROUP, intended, metadata.state.replicationFactor) > 1;
+    if (needsSecondVoters && voters * 2 <= intended) throw notReady(`${voters} of ${intended} voters are members`);
     this.#majoritySinceMs ??= runtime.now();
     const isPatient = runtime.now() < this.#majoritySinceMs + JOIN_ELECTIONS * config.electionTimeoutMs;
     if (members < running && isPatient) throw notReady(`${running - members} seeds are about to join`);
-    return members >= all;
+    return { hasAllSeeds: members >= all, needsSecondVoters };
   }
 
   /** `PromotionPolicy` avoids two voters. With two of three seeds, only that puts each write on a majority of them. */

@@ -99,7 +99,7 @@ export abstract class NodeGroups extends NodeView {
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
     const refusal = group === METADATA_GROUP ? notForMetadata() : this.#lifecycle.writeRefusal();
     if (refusal !== undefined) sink.failed(slot, refusal);
-    else if (sink.leavesBytesUnchanged === true) this.#groups().submit(group, command, sink, slot);
+    else if ('leavesBytesUnchanged' in sink) this.#groups().submit(group, command, sink, slot);
     // The group refuses what is not bytes.
     else
       this.#groups().submit(group, isBytes(command) ? new Uint8Array(command) : command, withCopiedResults(sink), slot);

@@ -1,8 +1,9 @@
+import { votersMax } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { trailLimitMs } from './trailing-voters.js';
 
-interface StartCatchUpOptions extends Pick<ControlContext, 'config' | 'groups' | 'stopping'> {
+interface StartCatchUpOptions extends Pick<ControlContext, 'config' | 'groups' | 'peers' | 'view' | 'stopping'> {
   /** Whether this node has the cluster's metadata. */
   readonly isReady: () => boolean;
 }
@@ -53,10 +54,24 @@ export class StartCatchUp {
         round.done.add(group);
       });
     }
-    if (pending.length > 0 || !isReady()) return;
+    if (pending.length > 0 || !isReady() || this.#isMissingVoter()) return;
     this.#isDone = pass.nowMs - round.startMs <= trailLimitMs(config) || this.#applied() === round.applied;
     this.#round = undefined;
     pass.runAt(pass.nowMs);
+  }
+
+  /**
+   * Two of three seeds found a cluster whose groups survive no failure until the third votes. If that one were ready
+   * before, an operator would stop one of the others.
+   */
+  #isMissingVoter(): boolean {
+    const { view, peers } = this.#options;
+    const { routing, topology, replicationFactor, movesPaused } = view.state;
+    const own = topology.nodes.get(peers.nodeId);
+    if (movesPaused || own?.voter !== true || (own.state !== 'active' && own.state !== 'joining')) return false;
+    return [...routing.groups.values()].some(
+      ({ group, voters }) => voters.length === 2 && !voters.includes(own.id) && votersMax(group, replicationFactor) > 2,
+    );
   }
 
   #catchUp(group: number): Promise<unknown> {

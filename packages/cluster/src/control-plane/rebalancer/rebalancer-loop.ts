@@ -21,6 +21,8 @@ export class SweepSchedule {
   #joinWaits = 0;
   /** Whether a node has joined since the last sweep that found nothing to do. */
   #hasJoin = false;
+  /** The same for the end of a founding whose members have labels. */
+  #hasFounding = false;
   #lastSweep: Promise<unknown> = Promise.resolve();
 
   constructor(options: RebalancerLoopOptions, sweeper: Sweeper) {
@@ -38,6 +40,11 @@ export class SweepSchedule {
     const { runtime, joinDelayMs = 0 } = this.#options;
     this.#joinsEndMs = runtime.now() + joinDelayMs;
     this.#hasJoin = true;
+  }
+
+  /** The first servers of a new cluster have taken all places, whatever their zones. That is mended at any interval. */
+  foundedWithLabels(): void {
+    this.#hasFounding = true;
   }
 
   reconcile(pass: Pass): void {
@@ -75,11 +82,11 @@ export class SweepSchedule {
   async #sweep(): Promise<void> {
     const sweeper = this.#sweeper;
     const joinsEndMs = this.#joinsEndMs;
-    const { outcome, placement } = await (this.#options.intervalMs === 0
+    const { outcome, placement } = await (this.#options.intervalMs === 0 && !this.#hasFounding
       ? sweeper.sweepRequested()
       : sweeper.sweepOnce());
     const isDone = outcome === 'nothing' && placement !== 'moving' && !this.#options.metadata.state.movesPaused;
-    if (isDone && joinsEndMs === this.#joinsEndMs) this.#hasJoin = false;
+    if (isDone && joinsEndMs === this.#joinsEndMs) this.#hasJoin = this.#hasFounding = false;
   }
 
   /** Forgets the time of the next sweep, and waits for a running one. */

@@ -7,6 +7,7 @@ import type { Change, Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
+import { isBeingFounded } from '../metadata/being-founded.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
 import {
@@ -118,7 +119,10 @@ export class Rebalancer {
     return [...targets.values()].some((target) => newcomers({ table }, target).includes(change.node));
   }
 
-  #noticeJoins({ topology }: MetadataState, previous: MetadataState): void {
+  #noticeJoins(current: MetadataState, previous: MetadataState): void {
+    const { topology } = current;
+    const endsFounding = isBeingFounded(previous) && !isBeingFounded(current);
+    if (endsFounding && this.#options.config.label.length > 0) this.#schedule.foundedWithLabels();
     for (const { id, voter, state } of topology.nodes.values()) {
       const before = previous.topology.nodes.get(id)?.state;
       if (!voter || state !== 'active' || (before !== undefined && before !== 'joining')) continue;

@@ -11,8 +11,11 @@ export interface ProposalSink {
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void;
   /** `error.outcome` says whether the command can still be applied. */
   failed(slot: number, error: FlotillaError): void;
-  /** @internal The proposer changes neither its commands nor their results, so they need not be copied. */
-  readonly leavesBytesUnchanged?: true;
+}
+
+/** The sink of a proposer that changes neither its commands nor their results, so that they need not be copied. */
+export interface UncopiedSink extends ProposalSink {
+  readonly leavesBytesUnchanged: true;
 }
 
 /** A result may be part of the state, of the log or of a session, which the owner of a sink must not change. */

@@ -6,7 +6,6 @@ import {
   type Options,
   parseExpressionAt,
   type Property,
-  tokenizer,
 } from 'acorn';
 
 /** A function is parsed without the module or the class around it. */
@@ -36,10 +35,14 @@ export function treeOfFunction(text: string): FunctionNode | undefined {
 
 /** Unlike a function's `length`, it counts those with defaults. Infinity if the function may take any number. */
 export function parametersInText(text: string): number {
-  const params = treeOfFunction(text)?.params;
-  if (params === undefined || params.at(-1)?.type === 'RestElement') return Infinity;
-  const usesAll = [...tokenizer(text, ALONE)].some(({ start, end }) => text.slice(start, end) === 'arguments');
-  return usesAll ? Infinity : params.length;
+  const tree = treeOfFunction(text);
+  if (tree === undefined || tree.params.at(-1)?.type === 'RestElement') return Infinity;
+  return namesArguments(tree) ? Infinity : tree.params.length;
+}
+
+function namesArguments(node: unknown): boolean {
+  if (typeof node !== 'object' || node === null) return false;
+  return (node as { readonly name?: unknown }).name === 'arguments' || Object.values(node).some(namesArguments);
 }
 
 /** How many arguments an effect takes. */

@@ -1,5 +1,5 @@
 import { globSync } from 'node:fs';
-import { freePorts, temporaryFolder } from '@flotilla/fleet';
+import { freePorts, temporaryFolder, until } from '@flotilla/fleet';
 import { replicateMachines } from '@flotilla/node/internal/server';
 import { clusterHealth } from '@flotilla/node/internal/health';
 import { expect, test } from 'vitest';
@@ -13,7 +13,13 @@ test('a renamed database is refused until the tenants of its old name are remove
   const [port, httpPort] = await freePorts(2);
   const notes = defineDatabase({
     ...NOTES,
-    commands: { ...NOTES.commands, remind: (db) => db.schedule(db.now + 3_600_000, 'add') },
+    commands: {
+      ...NOTES.commands,
+      remind: (db) => [db.schedule(db.now + 3_600_000, 'add'), db.schedule(0, 'throws')],
+      throws() {
+        throw new Error('a bug');
+      },
+    },
   });
   const other = defineDatabase({ migrations: ['CREATE TABLE other (a)'], commands: {} });
   const http = `http://127.0.0.1:${httpPort}`;
@@ -26,10 +32,13 @@ test('a renamed database is refused until the tenants of its old name are remove
       http,
       httpApi: 'local',
       onFailed() {},
+      onTimerFailed() {},
     });
   {
     await using member = await start({ team: notes });
     for (const key of ['a', 'b']) await (await member.client()).machine<typeof notes>('team').of(key, PATIENT).remind();
+    const teams = (await member.client()).machine('team');
+    await until('a timer has failed', async () => (await teams.show('b'))?.failedTimers.length === 1);
   }
   {
     await using member = await start({ teams: notes });

@@ -104,7 +104,12 @@ export class TenantHandler implements CallHandler {
     const instance = addressOf(request.operation.key);
     if (this.#removesRetiredTenant(request, instance)) {
       const { member, proposer } = this.#tenants;
-      const removal = removeRetiredTenant(member, proposer, tenantAt(request, instance), request);
+      const removal = removeRetiredTenant(
+        member,
+        { proposer, work: this.#work() },
+        tenantAt(request, instance),
+        request,
+      );
       return void removal.then(request.answer, request.fail);
     }
     const database = this.#databaseFor(request, instance);

@@ -1,17 +1,18 @@
 // A team must be able to delete the customers of a database that its program no longer has. That needs no code.
 import { okResult } from '@flotilla/cluster/internal';
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
+import type { TenantWork } from '@flotilla/machine/internal';
 import { returned } from '@flotilla/machine-format/internal';
 import { resultOf } from '../leader/batches.js';
 import type { ChangeProposer } from '../leader/change-proposer.js';
 import type { TenantAddress } from '../leader/jobs.js';
-import { changedMeanwhile } from '../leader/prepared-tenant.js';
+import { changedMeanwhile, instanceOf } from '../leader/prepared-tenant.js';
 import { checkLeads, type TenantMember } from '../tenant-member.js';
 
 /** Removes a tenant of a database that this member lacks, and resolves to the answer. */
 export async function removeRetiredTenant(
   { node, replicas, signal }: TenantMember,
-  proposer: ChangeProposer,
+  { proposer, work }: { readonly proposer: ChangeProposer; readonly work: TenantWork },
   { group, key }: TenantAddress,
   { session }: CallRequest,
 ): Promise<Uint8Array> {
@@ -25,6 +26,7 @@ export async function removeRetiredTenant(
   const command = resultOf([returned(record !== undefined)]);
   const entry = { kind: record === undefined ? 'confirm' : 'remove', key, base: record?.version ?? 0 } as const;
   const requests = session === undefined ? [] : [{ ...session, command }];
-  if (!(await proposer.propose(group, entry, { requests }))) throw changedMeanwhile();
+  const payload = { requests, work: work.removalOf(instanceOf({ group, key, replica })) };
+  if (!(await proposer.propose(group, entry, payload))) throw changedMeanwhile();
   return okResult(command);
 }

@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { SERVERS_MAX } from './control-plane/bootstrap/node-limits.js';
+export { markSharedDisk } from './control-plane/bootstrap/shared-disk.js';
 export { checkClusterConfig, GROUPS_MAX, HEARTBEATS_PER_ELECTION_MIN } from './control-plane/config/cluster-config.js';
 export { WALL_CLOCK } from './control-plane/control/wall-clock-request.js';
 export { damageEvent } from './control-plane/events/damage-event.js';

@@ -169,6 +169,16 @@ test('a seed that dies after its admission does not hold up the other two', asyn
   expect(votersOf(a)).toEqual([2, 2, 2]);
 });
 
+test('a founder does not wait for seeds that share its disk', async () => {
+  const { world, nodes } = seedsOf('abc');
+  const [a, b, c] = nodes;
+  a.hasSharedDisk = true;
+  for (const node of [b, c]) node.cannotDial = nodes;
+  for (const node of nodes) await node.start();
+  await world.allReady(a);
+  expect(votersOf(a)).toEqual([1, 1, 1]);
+});
+
 test('with two seeds, the first votes alone from the start, as it does later', async () => {
   const { world, nodes } = seedsOf('ab');
   const [a, b] = nodes;

@@ -1,5 +1,6 @@
 import type { FlotillaClient } from '@flotilla/client';
 import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import { markSharedDisk } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { callsOnce } from '@flotilla/idempotency/internal';
 import { type KvNode, startKvNode } from '@flotilla/kv/endpoint';
@@ -59,6 +60,7 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   const log = { kind: 'indexeddb', compactFromBytes: LOG_BYTES } as const;
   const storage = await openLockedStorage({ name: database, runtime, log }, lock, options);
   if (lost.aborted) return storage.close();
+  markSharedDisk(storage.catalog);
   const { groups, firstTimerMs } = storesOfMachines(machinesByName({ machine }), {
     runsTimers: activity !== undefined,
     appendsText: false,

@@ -7,6 +7,7 @@ import {
   TestNode,
 } from '../../../testing/test/test-cluster.js';
 import { type ClusterEvent, ClusterNode, type ClusterNodeOptions, type StateMachine } from '../../src/index.js';
+import { markSharedDisk } from '../../src/internal.js';
 import { RecordingMachine } from './recording-machine.js';
 
 /** Options for `ClusterWorld`. */
@@ -24,6 +25,7 @@ export class ClusterWorldNode extends TestNode {
   machines = new Map<number, RecordingMachine>();
   /** Nodes that this one cannot dial, as if it lacked their transport. They can still dial it. */
   cannotDial: readonly ClusterWorldNode[] = [];
+  hasSharedDisk = false;
 
   constructor(world: ClusterWorld, name: string) {
     super(world, name);
@@ -37,6 +39,7 @@ export class ClusterWorldNode extends TestNode {
   protected startNode({ config, runtime, storage, transport }: ComputerOptions): Promise<ClusterNode> {
     const { wrap, nodeOptions } = this.world.options;
     this.machines = new Map();
+    if (this.hasSharedDisk) markSharedDisk(storage.catalog);
     return ClusterNode.start({
       config,
       transports: [this.#restricted(transport)],

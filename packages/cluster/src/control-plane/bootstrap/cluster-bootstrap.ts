@@ -23,6 +23,8 @@ import type { Seeds } from './seeds.js';
 export interface ClusterBootstrapOptions {
   readonly runtime: Runtime;
   readonly config: CheckedClusterConfig;
+  /** See `markSharedDisk`. */
+  readonly hasSharedDisk: boolean;
   readonly incarnation: string;
   /** The advertised addresses. */
   readonly addresses: readonly string[];
@@ -106,11 +108,12 @@ export class ClusterBootstrap {
   }
 
   #found({ clusterId, servers }: Extract<FoundingAgreement, { kind: 'found' }>): Membership {
-    const { config, spkiPins, lifecycle } = this.#options;
+    const { config, hasSharedDisk, spkiPins, lifecycle } = this.#options;
     lifecycle.to({ phase: 'bootstrapping' });
     const { numGroups, replicationFactor } = config;
     const id = config.nodeId ?? FOUNDER_ID;
-    const waitsForOthers = !config.forceBootstrap && votersAtRest(METADATA_GROUP, servers, replicationFactor) > 1;
+    const waitsForOthers =
+      !config.forceBootstrap && !hasSharedDisk && votersAtRest(METADATA_GROUP, servers, replicationFactor) > 1;
     const node: NodeInfo = { ...this.#describe(id), state: waitsForOthers ? 'joining' : 'active', spkiPins };
     const metadata = foundCluster({ clusterId, node, dataGroups: numGroups, replicationFactor });
     return { nodeId: id, metadata, groups: foundingGroups(metadata, id) };

@@ -20,6 +20,7 @@ import { FIRST_REPLICAS, isBeingFounded } from '../metadata/being-founded.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
+import { isSharedDisk } from '../bootstrap/shared-disk.js';
 import { Seeds } from '../bootstrap/seeds.js';
 import type { CheckedClusterConfig } from '../config/cluster-config.js';
 import { ClusterEpoch } from '../control/cluster-epoch.js';
@@ -194,9 +195,10 @@ export class NodeLifecycle extends Lifecycle {
   }
 
   #newBootstrap(): ClusterBootstrap {
-    const { runtime, spkiPin } = this.#options;
+    const { runtime, spkiPin, catalog } = this.#options;
     return new ClusterBootstrap({
       runtime,
+      hasSharedDisk: isSharedDisk(catalog),
       config: this.config,
       incarnation: this.incarnation,
       addresses: this.addresses,

@@ -117,6 +117,30 @@ test.for(['b', 'bc'])('seeds that never vote are not waited for as voters: %s', 
   expect(votersOf(nodes[0])).toEqual([1, 1, 1]);
 });
 
+test('a member that is no seed, and never votes, takes the place of no seed', async () => {
+  const { world, nodes } = seedsOf('abc');
+  const [a, b, c] = nodes;
+  for (const node of [b, c]) node.cannotDial = nodes;
+  for (const node of nodes) await node.start();
+  await world.node('page').start({ voter: false });
+  await world.until(() => a.node.topology().nodes.size === 2);
+  await world.virtual.advance(60_000);
+  expect(isReady(a)).toBe(false);
+  expect(a.eventsNamed('founding.waiting').at(-1)?.reason).toContain('1 of 3');
+});
+
+test('a server is ready although a seed that has died still has the third place', async () => {
+  const { world, nodes } = seedsOf('abc');
+  const [a, b, c] = nodes;
+  for (const node of nodes) await node.start();
+  await world.until(() => a.node.topology().nodes.size === 3);
+  c.crash();
+  await world.allReady(a, b);
+  const d = world.node('d');
+  await d.start();
+  await world.until(() => d.node.readiness().every(({ ok }) => ok));
+});
+
 test('the first replicas are spread over the zones, also without a rebalancer', async () => {
   const { world, nodes } = seedsOf('abcdef', { rebalanceIntervalMs: 0 });
   const zoneOf = (name = ''): number => Math.floor('abcdef'.indexOf(name) / 2);

@@ -1,6 +1,6 @@
 // A founder begins as the only voter of every group. Until other servers vote too, a write would be on one disk alone,
 // so the cluster takes none. See "Creating, joining and restarting" in docs/internals/host.md.
-import { notReady } from '@flotilla/errors/internal';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { votersAtRest } from '@flotilla/routing/internal';
@@ -21,6 +21,8 @@ export interface FirstReplicasOptions extends ControlContext {
 
 /** Delay between two looks at a new cluster that is not complete (ms). */
 const RETRY_MS = 100;
+/** Delay between two events about what is missing (ms). */
+const REPORT_MS = 15_000;
 /** Election timeouts after which a seed that runs, and still has not joined, counts as absent. */
 const JOIN_ELECTIONS = 30;
 /** Groups whose voters are asked at the same time. */
@@ -31,6 +33,7 @@ export class FirstReplicas {
   readonly #options: FirstReplicasOptions;
   /** Since when a majority of the seeds has waited for a further one to join. */
   #majoritySinceMs: number | undefined;
+  #reportAtMs: number | undefined;
 
   constructor(options: FirstReplicasOptions) {
     this.#options = options;
@@ -41,7 +44,18 @@ export class FirstReplicas {
     if (!isBeingFounded(metadata.state)) return;
     // After an election in group 0, the founder may still be the only voter of other groups.
     if (metadata.acting || groups.led().some(({ members }) => members.length === 1))
-      pass.attempt('first replicas', RETRY_MS, () => this.#advance());
+      pass.attempt('first replicas', RETRY_MS, () => this.#advance().catch((error: unknown) => this.#report(error)));
+  }
+
+  /** Says now and then what a slow founding waits for. @throws the error */
+  #report(error: unknown): never {
+    const { runtime, onEvent } = this.#options;
+    const nowMs = runtime.now();
+    if (nowMs >= (this.#reportAtMs ??= nowMs + REPORT_MS)) {
+      this.#reportAtMs = nowMs + REPORT_MS;
+      onEvent({ name: 'founding.waiting', reason: toFlotillaError(error).message });
+    }
+    throw error;
   }
 
   /** Rejects while something is missing, so that it is repeated. */
@@ -99,7 +113,11 @@ export class FirstReplicas {
   #checkSeeds(findings: SeedFindings): Record<'hasAllSeeds' | 'needsSecondVoters', boolean> {
     const { runtime, config, metadata, peers } = this.#options;
     const { running, all } = countServers(findings, config.founders);
-    const others = peers.all().filter(({ id }) => peers.isAlive(id));
+    const seeds = new Set([...findings.values()].map((each) => ('incarnation' in each ? each.incarnation : undefined)));
+    // A page that has joined meanwhile takes the place of no seed.
+    const others = peers
+      .all()
+      .filter(({ id, voter, incarnation }) => peers.isAlive(id) && (voter || seeds.has(incarnation)));
     const [members, voters] = [1 + others.length, 1 + others.filter(({ voter }) => voter).length];
     const intended = all - (members - voters);
     const needsSecondVoters = votersAtRest(METADATA_GROUP, intended, metadata.state.replicationFactor) > 1;

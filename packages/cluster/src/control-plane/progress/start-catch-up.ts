@@ -66,12 +66,15 @@ export class StartCatchUp {
    */
   #isMissingVoter(): boolean {
     const { view, peers } = this.#options;
-    const { routing, topology, replicationFactor, movesPaused } = view.state;
+    const { routing, targets, topology, replicationFactor, movesPaused } = view.state;
     const own = topology.nodes.get(peers.nodeId);
     if (movesPaused || own?.voter !== true || (own.state !== 'active' && own.state !== 'joining')) return false;
-    return [...routing.groups.values()].some(
-      ({ group, voters }) => voters.length === 2 && !voters.includes(own.id) && votersMax(group, replicationFactor) > 2,
-    );
+    return [...routing.groups.values()].some(({ group, voters }) => {
+      if (voters.length !== 2 || voters.includes(own.id)) return false;
+      // The third place may be that of a member which has died.
+      const wanted = targets.get(group)?.voters ?? [];
+      return wanted.includes(own.id) || (wanted.length === 2 && votersMax(group, replicationFactor) > 2);
+    });
   }
 
   #catchUp(group: number): Promise<unknown> {

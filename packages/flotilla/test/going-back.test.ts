@@ -70,7 +70,12 @@ interface Scene {
 }
 
 describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
-  function withRelease(commands: Functions, effects: object, steps: (scene: Scene) => Promise<void>): Promise<void> {
+  function withRelease(
+    commands: Functions,
+    effects: object,
+    steps: (scene: Scene) => Promise<void>,
+    config: object = {},
+  ): Promise<void> {
     vi.spyOn(console, 'error').mockImplementation(() => undefined);
     const world = new VirtualWorld({ seed: 1 });
     const runtime = world.createRuntime();
@@ -83,7 +88,7 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
         machines: machinesOf(commands, effects),
         runtime,
         nodes: 1,
-        config: { numGroups: 1 },
+        config: { numGroups: 1, ...config },
         onTimerFailed() {},
         onEvent: (_, event) => void (event.name === 'timer.failed' && events.push(event)),
       });
@@ -209,6 +214,22 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
       await wait(10_000);
       expect([await call(app, 'notes'), await work()]).toEqual([[...ran, 'digest', 'new by phone'], []]);
     }));
+
+  test('while a member holds level 9, no timer is kept, and one without its code waits in its place', () =>
+    withRelease(
+      NEWER,
+      {},
+      async ({ app, deploy, wait, work, status, events }) => {
+        await call(app, 'later', 0, 'throws');
+        await call(app, 'later', 20_000, 'remind', 'new', 'phone');
+        await wait(1_000);
+        await deploy(OLDER);
+        await wait(60_000);
+        expect([events, await work(), await call(app, 'notes')]).toMatchObject([[{ kept: false }], [], []]);
+        expect(await status()).toMatchObject({ overdue: [{ timers: 1 }] });
+      },
+      { maxClusterLevel: 9 },
+    ));
 
   test('an effect, its done and a message wait for the code that has their arguments', () => {
     const charges: string[] = [];

@@ -37,7 +37,12 @@ async function scene(options: object = {}) {
           .all()
           .map(({ text }) => text),
     },
-    effects: { pay: (name: string) => new Promise<string>((resolve) => answers.set(name, () => resolve(name))) },
+    effects: {
+      pay(name: string) {
+        if (name === 'fails once' && this.attempt === 1) throw Object.assign(new Error('declined'), { retry: false });
+        return new Promise<string>((resolve) => answers.set(name, () => resolve(name)));
+      },
+    },
   });
   const settings = { folder: join(path, 'data'), listen: `ws://127.0.0.1:${port}`, numGroups: 1, onTimerFailed() {} };
   const member = stack.use(await replicate({ machines: { team }, ...settings, ...options }));
@@ -99,6 +104,16 @@ test('a restore brings back the timers of its rows, and nothing of the abandoned
   await teams.retryWork('a', soon);
   await until('both have run', async () => (await a.texts()).length >= 2);
   expect(await a.texts()).toEqual(['under way', 'soon']);
+});
+
+test('a restore reports an effect that had failed, and has been retried since', async () => {
+  const { teams, file, work, save, answer } = await scene();
+  const id = await teams.of('a').pay('fails once');
+  await until('it has failed', async () => (await work())[0]?.state === 'failed');
+  await save();
+  await teams.retryWork('a', id);
+  await answer('fails once');
+  expect((await teams.copyFrom(file, { key: 'a' }))?.effects).toMatchObject([{ id, hasEnded: true }]);
 });
 
 test('a tenant that was removed gets back more timers than fit into one entry, and a trial copy gets none', async () => {

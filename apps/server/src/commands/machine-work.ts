@@ -7,13 +7,13 @@ import { type Command, Option } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
-import { json, line, stdoutDrained } from '../output/print.js';
+import { json, line, stdoutDrained, warn } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
 type WorkOptions = ConnectionOptions &
   Pick<ListWorkOptions, 'state' | 'prefix'> & { readonly timerOf?: string | true; readonly timers?: boolean };
 
-type Selected = Pick<WorkItem, 'key' | 'id'>;
+type Selected = Pick<WorkItem, 'key' | 'id' | 'awaitsCode'>;
 
 const ORDERS_IN_FLIGHT = 64;
 
@@ -73,7 +73,10 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
         if (timerOf !== undefined)
           return Number(await instances[`${order}Work`](timerOf === true ? undefined : timerOf, id as string));
         const items = await selected(workIn(client, machine, options), id);
-        return orderAll(items, (item) => instances[`${order}Work`](item.key, item.id));
+        const ready = order === 'retry' && id === undefined ? items.filter(({ awaitsCode }) => !awaitsCode) : items;
+        if (ready.length < items.length)
+          warn(`timers that wait for their code are not retried: ${items.length - ready.length}`);
+        return orderAll(ready, (item) => instances[`${order}Work`](item.key, item.id));
       });
       if (id !== undefined && count === 0) {
         const [what, where] = timerOf === undefined ? ['failed timer, effect or message', 'work'] : ['timer', 'show'];
@@ -104,9 +107,9 @@ export async function orderAll(
 /** The list is read first. Otherwise a retried item that fails again would come up a second time. */
 async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Selected[]> {
   const all = [];
-  for await (const { key, id, dueAtMs } of work) {
+  for await (const { key, id, dueAtMs, awaitsCode } of work) {
     if (id === only && dueAtMs === undefined) return [{ key, id }];
-    if (id === (only ?? id)) all.push({ key, id });
+    if (id === (only ?? id)) all.push({ key, id, awaitsCode });
   }
   if (only !== undefined && all.length > 1)
     throw invalidArgument('id', `${all.length} instances have a timer with this id; name one with --timer-of KEY`);

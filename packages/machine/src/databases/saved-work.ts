@@ -67,6 +67,8 @@ export function decodeSavedWork(bytes: Uint8Array): SavedWork {
   }
   // A mailbox may also have the work of an earlier tenant with this key.
   const kept = failed.filter(({ id, isCommand }) => isCommand === true && awaited.has(id));
+  // One that had failed may have been retried since.
+  effects.push(...failed.filter(({ isCommand, to }) => isCommand !== true && to === undefined));
   return { timers, kept, effects: effects.filter(({ id }) => awaited.has(id)), awaited, timersSet };
 }
 

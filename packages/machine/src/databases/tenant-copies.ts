@@ -25,7 +25,7 @@ export interface RestoreReport {
    * their ids to `retryWork` or `dropWork`.
    */
   readonly setAside: readonly ScheduledCommand[];
-  /** The effects that were under way at the backup. The rows never hear of those that have ended since. */
+  /** The effects that were under way or had failed. The rows never hear of those that have ended since. */
   readonly effects: readonly (OutboxItem & { readonly hasEnded: boolean })[];
 }
 

@@ -182,6 +182,7 @@ export class TenantWork {
       for (const [id, call] of due) {
         const missing = this.missingForTimer(tenant.address.machine, [id, call]);
         if (missing === undefined || call.name !== due[0]?.[1].name || outbox.keptBytes >= BATCH_BYTES) break;
+        if (!this.#parts.level.mayKeepTimers) return { failures: [], wait: { for: 'code', reason: missing } };
         if (outbox.changes.state.current.version === 0) outbox.changes.dropTimer(id);
         else failedWork.push(setAside(outbox, id, call, missing, this.#parts.clock.nowMs()));
       }

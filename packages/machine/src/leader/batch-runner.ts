@@ -214,8 +214,9 @@ export class BatchRunner {
       if (at > 0 && (this.#mustEnd(plan, begun, 0) || isUnknown || outbox.keptBytes >= BATCH_BYTES)) break;
       // An earlier timer may have cancelled it, or the instance may be gone.
       const isWanted = changes.timers.timerOf(id) !== undefined && changes.state.current.version > 0;
-      const missing = isWanted && plan.keepsFailedCommands ? code.missingFor(version, neededBy(id, call)) : undefined;
+      const missing = isWanted ? code.missingFor(version, neededBy(id, call)) : undefined;
       if (missing !== undefined) {
+        if (!this.#mayKeepTimers(plan)) return { failures, failedWork, wait: { for: 'code', reason: missing } };
         failedWork.push(setAside(outbox, id, call, missing, this.#clock.nowMs()));
         continue;
       }
@@ -241,12 +242,17 @@ export class BatchRunner {
     return { failures, failedWork, wait: undefined };
   }
 
+  #mayKeepTimers({ keepsFailedCommands }: Plan): boolean {
+    return this.#level.mayKeepTimers && keepsFailedCommands;
+  }
+
   /** A `done` or `failed` is always kept: it may be a refund. */
   #keepFailedTimer(plan: Plan, id: string, call: Call, thrown: unknown): FailedTimerWork {
     const item = itemOfTimer(id, call, failureOf(thrown, plan.takesAnyText), this.#clock.nowMs());
     const isKept =
-      plan.keepsFailedCommands &&
-      (workOfTimer(id) !== undefined || this.#hasRoomForFailedTimer(plan.address.machine, call.name));
+      workOfTimer(id) === undefined
+        ? this.#mayKeepTimers(plan) && this.#hasRoomForFailedTimer(plan.address.machine, call.name)
+        : plan.keepsFailedCommands;
     if (isKept) plan.outbox.keepTimer(item);
     return { item: publicItemOf(item), isKept, error: stackOf(thrown) };
   }

@@ -1,18 +1,18 @@
 import { varint } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, raiseLevelNow, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 
-type Level = (typeof FeatureLevel)['outboxes' | 'callsOfEffects' | 'databases' | 'restoredTimers'];
+type Level = (typeof FeatureLevel)['outboxes' | 'callsOfEffects' | 'databases' | 'keptTimers'];
 
 const FEATURES: Readonly<Record<Level, string>> = {
   [FeatureLevel.outboxes]: 'effects and messages',
   [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
   [FeatureLevel.databases]: 'the timers, effects and messages of tenants, and keys beside them,',
-  [FeatureLevel.restoredTimers]: 'the timers of a restored tenant',
+  [FeatureLevel.keptTimers]: 'timers that are kept or restored',
 };
 
 /** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */
@@ -53,6 +53,14 @@ export class OutboxLevel {
     }
     this.#ask(node.leaderHint(METADATA_GROUP)?.node, level);
     return notReady(needs, { message: `${needs}, which a cluster reaches once all its members run this release` });
+  }
+
+  /**
+   * False while a member runs release 0.9. Its `cancel` would miss a kept timer, and the operator's retry would then
+   * double a job.
+   */
+  get mayKeepTimers(): boolean {
+    return !isFlotillaError(this.demand(FeatureLevel.keptTimers), 'IncompatibleVersion');
   }
 
   #ask(leader: number | undefined, level: Level): void {

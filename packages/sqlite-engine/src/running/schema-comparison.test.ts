@@ -67,6 +67,19 @@ test.for<[string, string]>([
   expect(passesAsEdit(earlier, edited, false)).toBe(true);
 });
 
+test.for<[string, string, boolean]>([
+  [rooms('a UNIQUE'), rooms('a'), false],
+  [rooms('a CHECK (a > 0)'), rooms('a'), false],
+  [rooms('a, b NOT NULL'), rooms('a'), false],
+  [`${rooms('a')}; CREATE UNIQUE INDEX once ON rooms (a)`, rooms('a'), false],
+  [`${rooms('a')}; CREATE TRIGGER t AFTER INSERT ON rooms BEGIN SELECT 1; END`, rooms('a'), false],
+  [rooms('a, b NOT NULL DEFAULT 0'), rooms('a'), true],
+  [`${rooms('a')}; CREATE INDEX quick ON rooms (a)`, rooms('a'), true],
+  [`${rooms('a')}; CREATE TABLE more (a NOT NULL UNIQUE); CREATE UNIQUE INDEX once ON more (a)`, rooms('a'), true],
+])('what the reverted text %s leaves beside %s must refuse no write; it passes: %s', ([earlier, edited, isPassed]) => {
+  expect(passesAsEdit(earlier, edited, true)).toBe(isPassed);
+});
+
 test('an edit may leave out a column only after its release was taken back', () => {
   expect([true, false].map((isReverted) => passesAsEdit(rooms('a, b'), rooms('a'), isReverted))).toEqual([true, false]);
 });

@@ -11,7 +11,7 @@ import {
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { identityOf } from '../migrations/migration-identities.js';
-import { type SchemaParts, schemaPartsOf } from '../migrations/schema-parts.js';
+import { type SchemaPart, type SchemaParts, schemaPartsOf } from '../migrations/schema-parts.js';
 import { migratedInMemory } from './empty-database.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
@@ -51,28 +51,46 @@ export function migrateAndCompare(
       own === undefined ? `would lack ${title}` : `would have ${title} as "${own}", not as "${definition}"`,
     );
   }
-  const beforeEdits = withEarlierTexts(migrations.own.migrations, before.history, deployed);
-  for (const title of (beforeEdits && partsAfter(migrations, beforeEdits)?.keys()) ?? [])
-    if (!fresh.has(title) && old.has(title)) differences.push(`would keep ${title}`);
+  const leftBy = (isEdited: (id: string) => boolean): [string, SchemaPart][] => {
+    const beforeEdits = withEarlierTexts(migrations.own.migrations, before.history, isEdited);
+    const parts = (beforeEdits && partsAfter(migrations, beforeEdits)) ?? [];
+    return [...parts].filter(([title]) => !fresh.has(title) && old.has(title));
+  };
+  // What a reverted text has left in addition counts only if it can refuse a write that a new tenant takes.
+  const kept = [
+    ...leftBy((id) => deployed.includes(id)),
+    ...leftBy(() => true).filter((part) => mayRefuse(part, fresh)),
+  ];
+  for (const title of new Map(kept).keys()) differences.push(`would keep ${title}`);
   if (differences.length === 0) return;
   const more = differences.length > NAMED_MAX ? `, and differ in ${differences.length - NAMED_MAX} more ways` : '';
   throw invalidConfig(SCHEMAS_DIFFER, `${tenantName(order.key)} ${differences.slice(0, NAMED_MAX).join(', ')}${more}`);
 }
 
+/** Whether a part restricts the rows of a table that a new tenant has too. */
+function mayRefuse([title, { object, definition }]: readonly [string, SchemaPart], fresh: SchemaParts): boolean {
+  const table = /^create (?:unique index|trigger) .*? on (\S+)/.exec(definition)?.[1];
+  if (table !== undefined) return fresh.has(`the table ${table}`);
+  const isRequired = title.startsWith('the column ') && /not null(?! default)/.test(definition);
+  return (isRequired || title.startsWith('the constraint ')) && fresh.has(`the table ${object}`);
+}
+
 /**
- * The migrations of a release, with the texts of the last deploy that the tenant has run in the place of their edits.
- * Undefined if there are none. What a reverted text has left in addition does not count.
+ * The migrations of a release, with the texts that the tenant has run in the place of their edits. Undefined if there
+ * are none.
+ *
+ * @param counts Whether the earlier text with an id counts
  */
 function withEarlierTexts(
   list: readonly MigrationScript[],
   history: readonly MigrationScript[],
-  deployed: readonly string[],
+  counts: (id: string) => boolean,
 ): MigrationScript[] | undefined {
   const { done, unknown } = compareHistory(history, list);
   const rows = new Map(history.filter((row) => !unknown.includes(row)).map((row, at) => [done[at], row]));
   const earlier = list.map((migration, at) => {
     const row = rows.get(at);
-    return row !== undefined && row.id !== migration.id && deployed.includes(row.id) ? row : migration;
+    return row !== undefined && row.id !== migration.id && counts(row.id) ? row : migration;
   });
   return earlier.some((each, at) => each !== list[at]) ? earlier : undefined;
 }

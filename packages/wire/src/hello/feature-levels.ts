@@ -122,6 +122,8 @@ export const FeatureLevel = {
   databases: 9,
 
   // Level 10 is release 0.10.0.
+  /** A timer that fails is kept as failed work, and `cancel` finds it there. */
+  keptTimers: 10,
   /** The entry that restores a tenant from a backup also replaces its timers. */
   restoredTimers: 10,
   /** The release of a database comes with a digest of its code. The level of the member that asks for it counts. */

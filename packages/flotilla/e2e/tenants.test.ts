@@ -244,6 +244,15 @@ test('an operator lists failed timers, retries them all, and gets a report of a 
   });
 });
 
+test('a retry of all timers needs --force for those that have failed below level 10', async () => {
+  const { start, connect, output, flotilla } = await tenantMembers(1, 1);
+  await start(0, { maxClusterLevel: 9 });
+  await (await connect()).tenants.of('a').refuseSoon('a bug');
+  await until('it has failed', async () => (await output('machine work --timers')).includes('refuse'));
+  const retry = async (flags: string) => JSON.parse((await flotilla(`machine retry default --json ${flags}`)).stdout);
+  expect([await retry('--timers'), await retry('--timers --force')]).toEqual([{ retried: 0 }, { retried: 1 }]);
+});
+
 test('below level 9, a command with an idempotency key that came during a backup does not run again after the restore', async () => {
   const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
   await start(0, { maxClusterLevel: 8 });

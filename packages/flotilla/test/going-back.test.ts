@@ -215,21 +215,18 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
       expect([await call(app, 'notes'), await work()]).toEqual([[...ran, 'digest', 'new by phone'], []]);
     }));
 
-  test('while a member holds level 9, no timer is kept, and one without its code waits in its place', () =>
+  test.for([9, 10])('a timer that fails at level %i says whether a cancel may have missed it', (maxClusterLevel) =>
     withRelease(
-      NEWER,
       {},
-      async ({ app, deploy, wait, work, status, events }) => {
-        await call(app, 'later', 0, 'throws');
-        await call(app, 'later', 20_000, 'remind', 'new', 'phone');
-        await wait(1_000);
-        await deploy(OLDER);
-        await wait(60_000);
-        expect([events, await work(), await call(app, 'notes')]).toMatchObject([[{ kept: false }], [], []]);
-        expect(await status()).toMatchObject({ overdue: [{ timers: 1 }] });
+      {},
+      async ({ app, wait, work }) => {
+        await call(app, 'later', 20_000, 'throws');
+        await wait(21_000);
+        expect((await work()).map((item) => 'mayBeCancelled' in item)).toEqual([maxClusterLevel === 9]);
       },
-      { maxClusterLevel: 9 },
-    ));
+      { maxClusterLevel },
+    ),
+  );
 
   test('an effect, its done and a message wait for the code that has their arguments', () => {
     const charges: string[] = [];

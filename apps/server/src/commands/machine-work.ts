@@ -11,9 +11,13 @@ import { json, line, stdoutDrained, warn } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
 type WorkOptions = ConnectionOptions &
-  Pick<ListWorkOptions, 'state' | 'prefix'> & { readonly timerOf?: string | true; readonly timers?: boolean };
+  Pick<ListWorkOptions, 'state' | 'prefix'> & {
+    readonly timerOf?: string | true;
+    readonly timers?: boolean;
+    readonly force?: boolean;
+  };
 
-type Selected = Pick<WorkItem, 'key' | 'id' | 'awaitsCode'>;
+type Selected = Pick<WorkItem, 'key' | 'id' | 'awaitsCode' | 'mayBeCancelled'>;
 
 const ORDERS_IN_FLIGHT = 64;
 
@@ -27,7 +31,7 @@ export function workCommands(): Command[] {
       'retry',
       'retried',
       'run failed timers now, or effects or messages that pause, are parked, or have failed',
-    ),
+    ).option('--force', 'also the timers that have failed below cluster level 10'),
     orderCommand('drop', 'dropped', 'delete timers, or end effects or messages and run their failed commands'),
   ];
 }
@@ -73,9 +77,7 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
         if (timerOf !== undefined)
           return Number(await instances[`${order}Work`](timerOf === true ? undefined : timerOf, id as string));
         const items = await selected(workIn(client, machine, options), id);
-        const ready = order === 'retry' && id === undefined ? items.filter(({ awaitsCode }) => !awaitsCode) : items;
-        if (ready.length < items.length)
-          warn(`timers that wait for their code are not retried: ${items.length - ready.length}`);
+        const ready = order === 'retry' && id === undefined ? toRetry(items, options) : items;
         return orderAll(ready, (item) => instances[`${order}Work`](item.key, item.id));
       });
       if (id !== undefined && count === 0) {
@@ -87,6 +89,21 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
       if (options.json === true) json({ [done]: count });
       else line(`${done} ${count}`);
     });
+}
+
+/** Leaves out what a retry of all should not touch, and says so. */
+function toRetry(items: readonly Selected[], { force = false }: WorkOptions): readonly Selected[] {
+  const withCode = items.filter(({ awaitsCode }) => awaitsCode !== true);
+  const safe = withCode.filter(({ mayBeCancelled }) => force || mayBeCancelled !== true);
+  if (withCode.length < items.length)
+    warn(`timers that wait for their code are not retried: ${items.length - withCode.length}`);
+  if (safe.length < withCode.length) {
+    warn(
+      `timers that have failed below cluster level 10 are not retried: ${withCode.length - safe.length}. ` +
+        'Add --force, unless a member of release 0.9 has run since, and your program has set them again',
+    );
+  }
+  return safe;
 }
 
 /** Resolves to the number of items that were found. An instance takes one order at a time. */
@@ -107,9 +124,9 @@ export async function orderAll(
 /** The list is read first. Otherwise a retried item that fails again would come up a second time. */
 async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Selected[]> {
   const all = [];
-  for await (const { key, id, dueAtMs, awaitsCode } of work) {
+  for await (const { key, id, dueAtMs, awaitsCode, mayBeCancelled } of work) {
     if (id === only && dueAtMs === undefined) return [{ key, id }];
-    if (id === (only ?? id)) all.push({ key, id, awaitsCode });
+    if (id === (only ?? id)) all.push({ key, id, awaitsCode, mayBeCancelled });
   }
   if (only !== undefined && all.length > 1)
     throw invalidArgument('id', `${all.length} instances have a timer with this id; name one with --timer-of KEY`);

@@ -58,6 +58,11 @@ export interface OutboxItem {
   readonly dueAtMs?: number;
   /** Set for a timer whose command, or a parameter of it, is missing. It runs by itself once that code is back. */
   readonly awaitsCode?: boolean | undefined;
+  /**
+   * Set for a timer that has failed below cluster level 10. The `cancel` of release 0.9 does not find it. If that has
+   * led since, your program may have set another timer in its place.
+   */
+  readonly mayBeCancelled?: boolean | undefined;
 }
 
 /** An item with what only members need. Release 0.5 ignores the fields that it does not know, and keeps them. */

@@ -216,7 +216,7 @@ export class BatchRunner {
       const isWanted = changes.timers.timerOf(id) !== undefined && changes.state.current.version > 0;
       const missing = isWanted ? code.missingFor(version, neededBy(id, call)) : undefined;
       if (missing !== undefined) {
-        if (!this.#mayKeepTimers(plan)) return { failures, failedWork, wait: { for: 'code', reason: missing } };
+        if (!plan.keepsFailedCommands) return { failures, failedWork, wait: { for: 'code', reason: missing } };
         failedWork.push(setAside(outbox, id, call, missing, this.#clock.nowMs()));
         continue;
       }
@@ -242,17 +242,15 @@ export class BatchRunner {
     return { failures, failedWork, wait: undefined };
   }
 
-  #mayKeepTimers({ keepsFailedCommands }: Plan): boolean {
-    return this.#level.mayKeepTimers && keepsFailedCommands;
-  }
-
   /** A `done` or `failed` is always kept: it may be a refund. */
   #keepFailedTimer(plan: Plan, id: string, call: Call, thrown: unknown): FailedTimerWork {
-    const item = itemOfTimer(id, call, failureOf(thrown, plan.takesAnyText), this.#clock.nowMs());
+    const isPlain = workOfTimer(id) === undefined;
+    const item = {
+      ...itemOfTimer(id, call, failureOf(thrown, plan.takesAnyText), this.#clock.nowMs()),
+      ...(isPlain && !this.#level.knowsKeptTimers && { mayBeCancelled: true }),
+    };
     const isKept =
-      workOfTimer(id) === undefined
-        ? this.#mayKeepTimers(plan) && this.#hasRoomForFailedTimer(plan.address.machine, call.name)
-        : plan.keepsFailedCommands;
+      plan.keepsFailedCommands && (!isPlain || this.#hasRoomForFailedTimer(plan.address.machine, call.name));
     if (isKept) plan.outbox.keepTimer(item);
     return { item: publicItemOf(item), isKept, error: stackOf(thrown) };
   }

@@ -1,7 +1,7 @@
 import { varint } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, raiseLevelNow, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
@@ -55,12 +55,9 @@ export class OutboxLevel {
     return notReady(needs, { message: `${needs}, which a cluster reaches once all its members run this release` });
   }
 
-  /**
-   * False while a member runs release 0.9. Its `cancel` would miss a kept timer, and the operator's retry would then
-   * double a job.
-   */
-  get mayKeepTimers(): boolean {
-    return !isFlotillaError(this.demand(FeatureLevel.keptTimers), 'IncompatibleVersion');
+  /** Whether no member of release 0.9 can lead any more. If one can, it asks for the cluster level. */
+  get knowsKeptTimers(): boolean {
+    return this.demand(FeatureLevel.keptTimers) === undefined;
   }
 
   #ask(leader: number | undefined, level: Level): void {

@@ -21,7 +21,7 @@ export class FailedTimerLog {
     node.metrics.register(
       'counter',
       'flotilla_machine_timers_not_kept_total',
-      'Timers that have thrown and cannot be retried, because too many were kept already, or an upgrade was not over.',
+      'Timers that have thrown and cannot be retried, because too many failed timers were kept already.',
       () => Array.from(this.#notKept, ([machine, value]) => ({ labels: { machine }, value })),
     );
   }
@@ -34,10 +34,6 @@ export class FailedTimerLog {
     // The first argument is a format, so the key must not be in it.
     const timer = `${shown(command)} on ${shown(userKey)} of ${shown(machine)}`;
     if (awaitsCode === true) console.error('flotilla: a timer waits for its code:', `${timer}:`, error);
-    else if (!isKept)
-      console.error(
-        'flotilla: a failed timer cannot be retried, since too many are kept or an upgrade is not over:',
-        timer,
-      );
+    else if (!isKept) console.error('flotilla: too many timers have failed, so this one cannot be retried:', timer);
   }
 }

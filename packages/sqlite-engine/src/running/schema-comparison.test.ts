@@ -73,6 +73,7 @@ test.for<[string, string, boolean]>([
   [rooms('a, b NOT NULL'), rooms('a'), false],
   [`${rooms('a')}; CREATE UNIQUE INDEX once ON rooms (a)`, rooms('a'), false],
   [`${rooms('a')}; CREATE TRIGGER t AFTER INSERT ON rooms BEGIN SELECT 1; END`, rooms('a'), false],
+  ['CREATE TABLE "a b" (c); CREATE UNIQUE INDEX once ON "a b" (c)', 'CREATE TABLE "a b" (c)', false],
   [rooms('a, b NOT NULL DEFAULT 0'), rooms('a'), true],
   [`${rooms('a')}; CREATE INDEX quick ON rooms (a)`, rooms('a'), true],
   [`${rooms('a')}; CREATE TABLE more (a NOT NULL UNIQUE); CREATE UNIQUE INDEX once ON more (a)`, rooms('a'), true],

@@ -69,8 +69,8 @@ export function migrateAndCompare(
 
 /** Whether a part restricts the rows of a table that a new tenant has too. */
 function mayRefuse([title, { object, definition }]: readonly [string, SchemaPart], fresh: SchemaParts): boolean {
-  const table = /^create (?:unique index|trigger) .*? on (\S+)/.exec(definition)?.[1];
-  if (table !== undefined) return fresh.has(`the table ${table}`);
+  if (/^create (unique index|trigger) /.test(definition))
+    return [...objectsOf(fresh)].some((table) => definition.includes(` on ${table} `));
   const isRequired = title.startsWith('the column ') && /not null(?! default)/.test(definition);
   return (isRequired || title.startsWith('the constraint ')) && fresh.has(`the table ${object}`);
 }

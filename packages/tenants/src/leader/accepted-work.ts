@@ -99,7 +99,7 @@ export class AcceptedWork {
       await this.#offerToOthers(address, due[0][1]);
       const tenant = await runs.prepare(address, true);
       const { work, result } = runs.work.setTimersAside(instanceOf(tenant), due);
-      if (work !== undefined && !(await runs.withoutChange(tenant, 'confirm', []).log({ work }))) throw staleRun();
+      if (!(await runs.withoutChange(tenant, 'confirm', []).log({ work }))) throw staleRun();
       return result;
     }
     const ids = due.map(([id]) => id);

@@ -122,7 +122,7 @@ export const FeatureLevel = {
   databases: 9,
 
   // Level 10 is release 0.10.0.
-  /** A timer that fails is kept as failed work, and `cancel` finds it there. */
+  /** Every leader's `cancel` finds a timer that is kept as failed work. */
   keptTimers: 10,
   /** The entry that restores a tenant from a backup also replaces its timers. */
   restoredTimers: 10,

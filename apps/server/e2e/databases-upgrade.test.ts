@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { FlotillaClient } from '@flotilla/client';
 import { freePorts, repository, Subprocess, temporaryFolder, until } from '@flotilla/fleet';
+import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import { expect, test } from 'vitest';
 import { buildLibrary, hasCommit } from './harness/releases.js';
 
@@ -79,7 +80,7 @@ test.for(['tenants', 'machine'])(
       await expect(start(1, present, `${form} and more`)).rejects.toThrow('InvalidConfig');
       await start(1, earlier, form);
       await deploy(form);
-      await allAt(9);
+      await allAt(CLUSTER_LEVEL);
       await client.lock('report', PATIENT, (lock) => client.put('report', 'written', { ...PATIENT, lock }));
       const team = client.machine('team').of('a', PATIENT);
       await deploy(`${form} and more`);

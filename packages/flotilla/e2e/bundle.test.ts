@@ -107,7 +107,8 @@ const codeOf = (pattern: string): string =>
     .join('');
 
 test('the CommonJS build has no import(), which Jest refuses', () => {
-  expect(codeOf('*.cjs').match(/(?<![`.\w])import\(.*/g)).toBeNull();
+  // Without an argument it is no code, but part of a message of the parser.
+  expect(codeOf('*.cjs').match(/(?<![`.\w])import\((?!\)).*/g)).toBeNull();
 });
 
 test.each(['*.js', '*.cjs'])('bundlers are told to skip the optional peer (%s)', (pattern) => {

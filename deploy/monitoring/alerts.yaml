@@ -38,6 +38,39 @@ groups:
         annotations:
           summary: 'The machines of {{ $labels.job }} have the problem {{ $labels.kind }}'
           description: Timers or effects wait, failed work needs a retry or a drop, or a deploy has not reached all members. "flotilla status" names the machine and the reason.
+      - alert: FlotillaTenantDown
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"tenant_damaged|tenant_migration_failed"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'A tenant of {{ $labels.job }} has the problem {{ $labels.kind }}'
+          description: All calls of that tenant fail. "flotilla status" names it. Mend the migration, or restore the tenant from a backup.
+      # These three take every problem of the status that no other rule names, also those of later releases.
+      - alert: FlotillaClusterUnavailable
+        expr: max by (job, kind) (flotilla_cluster_problems{severity="unavailable"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Requests to {{ $labels.job }} fail because of {{ $labels.kind }}'
+          description: '"flotilla status" says what is wrong, and where.'
+      - alert: FlotillaClusterDegraded
+        expr: >-
+          max by (job, kind) (flotilla_cluster_problems{severity="degraded",
+          kind!~"storage|voters_missing|too_few_replicas|tenant_damaged|tenant_migration_failed"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} serves, but has the problem {{ $labels.kind }}'
+          description: '"flotilla status" says what is wrong, and where.'
+      - alert: FlotillaClusterWarning
+        expr: >-
+          max by (job, kind) (flotilla_cluster_problems{severity="warning",
+          kind!~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ"}) > 0
+        for: 1h
+        labels: { severity: info }
+        annotations:
+          summary: '{{ $labels.job }} has warned of {{ $labels.kind }} for an hour'
+          description: Nothing has failed yet. "flotilla status" says what needs attention.
       - alert: FlotillaNodeNotReady
         expr: flotilla_node_lifecycle{phase="ready"} == 0
         for: 5m
@@ -92,6 +125,15 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests'
           description: The metric flotilla_requests_total has them by operation and outcome.
+      - alert: FlotillaCallsFail
+        expr: >-
+          sum by (job, machine, kind) (rate(flotilla_machine_failures_total[5m]))
+          / sum by (job, machine, kind) (rate(flotilla_machine_runs_total[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the runs of the kind {{ $labels.kind }} fail in {{ $labels.machine }}'
+          description: Your code throws, perhaps since the last deploy. For a database, the log has errors of SQLite under tenant.sql_error.
       - alert: FlotillaRequestsSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, operation, le)

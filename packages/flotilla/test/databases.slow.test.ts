@@ -85,7 +85,9 @@ test('a SQLite file has no timers, the tenant that it replaces keeps its own, an
   const { start, at } = await scene(1);
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
-  const member = await start(0);
+  const logged: string[] = [];
+  const log = (...parts: unknown[]) => void logged.push(...parts.filter((part) => typeof part === 'string'));
+  const member = await start(0, { logger: { debug: log, info: log, warn: log, error: log } });
   const teams = member.machine('team');
   const warningsOf = async (path: string, key: string) => {
     warn.mockClear();
@@ -97,6 +99,12 @@ test('a SQLite file has no timers, the tenant that it replaces keeps its own, an
   expect([await warningsOf('file', 'trial'), await warningsOf('file', 'a')]).toEqual([
     [1, 0],
     [1, 1],
+  ]);
+  await pipeline(backup(member), createWriteStream(at('backup')));
+  expect(logged.filter((name) => /^(tenant|backup)\./.test(name))).toEqual([
+    'tenant.replaced',
+    'tenant.replaced',
+    'backup.completed',
   ]);
 });
 

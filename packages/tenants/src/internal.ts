@@ -12,6 +12,7 @@ export { endedCall } from './leader/command-watch.js';
 export { RESERVE_BYTES } from './leader/free-space.js';
 export { RECURSION_MS, SCHEMAS_DIFFER } from './leader/runner.js';
 export type {
+  CallNote,
   CallsOfRequest,
   LoadOrder,
   MigrationOrder,

@@ -1,11 +1,12 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import { reportEvent } from '@flotilla/cluster/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { TenantWork } from '@flotilla/machine/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import type { DatabaseRequests } from './deploys/database-requests.js';
-import { headOfTenant } from './format/tenant-record.js';
+import { databaseOf, headOfTenant, publicKeyOf } from './format/tenant-record.js';
 import type { TenantRunner } from './leader/runner.js';
 import type { Replicas } from './replica/replicas.js';
 
@@ -39,6 +40,10 @@ export function checkLeads(node: ClusterNode, group: number): number {
   const { role, leader, term } = node.groupStatus(group);
   if (role === 'leader') return term;
   throw notLeader(group, leader === undefined ? undefined : { node: leader, address: undefined });
+}
+
+export function reportTenantEvent(node: ClusterNode, name: 'tenant.replaced' | 'tenant.removed', key: string): void {
+  reportEvent(node, { name, database: databaseOf(key), key: publicKeyOf(key) ?? '' });
 }
 
 export function leads(node: ClusterNode, group: number): boolean {

@@ -50,7 +50,7 @@ export const TESTS_BY_PATH = [
     ['nemesis', 'tenants'].map((name) => `tools/proof/process-nemesis/e2e/${name}.test.ts`),
   ],
   ['examples/own-parts/**', checks('install')],
-  ['deploy/**', [...server('kubernetes', 'monitoring'), ...checks('deployment-files')]],
+  ['deploy/**', [...server('kubernetes', 'monitoring', 'alerts'), ...checks('deployment-files')]],
   ['examples/deploy/**', checks('deployment-files')],
   ['tools/build/{publish,published-form}.mjs', checks('publish')],
   ['{.ci,.github}/**', checks('ci')],

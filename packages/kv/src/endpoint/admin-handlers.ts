@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { changeAccess, isolateKeyspace, recordBackup, spiffeIdsOf } from '@flotilla/cluster/internal';
+import { changeAccess, isolateKeyspace, recordBackup, reportEvent, spiffeIdsOf } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import type { AdminRequest, MemberReport, StoreReport, VshardReport } from '@flotilla/protocol';
 import {
@@ -74,6 +74,7 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   backupKeep: ({ moments }, { id, groups }) => moments.keep({ id, groups }),
   backupRecord: async ({ node, runtime }, wait) => {
     if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
+    reportEvent(node, { name: 'backup.completed' });
   },
   erase: ({ adminOnly, erasure }, { signal }) => {
     if (adminOnly === true) throw noKeys();

@@ -29,6 +29,7 @@ import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import { EFFECT_PREFIX, isItemId } from '../outbox/outgoing.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { workOrderOf } from '../outbox/work-orders.js';
+import type { RunKind } from '../replica/run-meter.js';
 import { neededBy, suffixesOfKeptTimer } from '../timers/kept-timers.js';
 import { setAside } from '../timers/set-aside.js';
 import { storedTimers } from '../timers/timer-index.js';
@@ -81,8 +82,8 @@ export class TenantWork {
     this.#machines = machines;
     this.#runner = new BatchRunner({
       ...parts,
-      // Only some commands of callers come here, and their SQL has run before.
-      meter: { ran: (machine, kind, ...run) => void (kind !== 'command' && parts.meter.ran(machine, kind, ...run)) },
+      // Their SQL has run before, and has been counted then.
+      meter: { ran: () => undefined },
       post: {
         newId: this.#newItemId,
         runner: parts.runner,
@@ -92,6 +93,12 @@ export class TenantWork {
     });
     const random = new ByteReader(parts.runtime.randomBytes(8));
     this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32() + FIRST_HEAD.id;
+  }
+
+  /** Adds a run of a tenant's function to the metrics of machines. */
+  countRun(database: string, kind: RunKind, ms: number, hasSucceeded: boolean): void {
+    const { meter, runtime } = this.#parts;
+    meter.ran(database, kind, runtime.now() - ms, hasSucceeded);
   }
 
   /** Returns a promise, which never rejects, if the time for commands must be checked first. */
@@ -182,7 +189,6 @@ export class TenantWork {
       for (const [id, call] of due) {
         const missing = this.missingForTimer(tenant.address.machine, [id, call]);
         if (missing === undefined || call.name !== due[0]?.[1].name || outbox.keptBytes >= BATCH_BYTES) break;
-        if (!this.#parts.level.mayKeepTimers) return { failures: [], wait: { for: 'code', reason: missing } };
         if (outbox.changes.state.current.version === 0) outbox.changes.dropTimer(id);
         else failedWork.push(setAside(outbox, id, call, missing, this.#parts.clock.nowMs()));
       }

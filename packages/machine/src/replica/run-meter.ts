@@ -2,11 +2,11 @@ import { DurationHistogram, type MetricSample, type MetricsRegistry } from '@flo
 import { histogramSamples } from '@flotilla/cluster/internal';
 import type { Runtime } from '@flotilla/runtime';
 
-const KINDS = ['command', 'query', 'timer', 'message', 'effect'] as const;
-type Kind = (typeof KINDS)[number];
+export type RunKind = 'command' | 'query' | 'timer' | 'message' | 'effect';
+const KINDS: readonly RunKind[] = ['command', 'query', 'timer', 'message', 'effect'];
 
 interface Series {
-  readonly labels: { readonly machine: string; readonly kind: Kind };
+  readonly labels: { readonly machine: string; readonly kind: RunKind };
   readonly durations: DurationHistogram;
   failures: number;
 }
@@ -14,10 +14,10 @@ interface Series {
 /** Counts and times the runs of user code on this member. A run that is repeated counts again. */
 export class RunMeter {
   readonly #runtime: Runtime;
-  readonly #series: ReadonlyMap<string, ReadonlyMap<Kind, Series>>;
+  readonly #series: ReadonlyMap<string, ReadonlyMap<RunKind, Series>>;
 
   constructor(machines: Iterable<string>, runtime: Runtime) {
-    const seriesOf = (machine: string): ReadonlyMap<Kind, Series> =>
+    const seriesOf = (machine: string): ReadonlyMap<RunKind, Series> =>
       new Map(
         KINDS.map((kind) => [kind, { labels: { machine, kind }, durations: new DurationHistogram(), failures: 0 }]),
       );
@@ -26,7 +26,7 @@ export class RunMeter {
   }
 
   /** @param begun By the monotonic clock */
-  ran(machine: string, kind: Kind, begun: number, hasSucceeded: boolean): void {
+  ran(machine: string, kind: RunKind, begun: number, hasSucceeded: boolean): void {
     const series = this.#series.get(machine)?.get(kind) as Series;
     series.durations.add((this.#runtime.now() - begun) / 1_000);
     if (!hasSucceeded) series.failures++;

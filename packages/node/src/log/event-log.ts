@@ -21,6 +21,8 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'effect.result_changed',
   'message.refused',
   'timer.failed',
+  'tenant.slow_call',
+  'tenant.sql_error',
 ]);
 
 /** Events of groups are counted for this long, from the first of a name on (ms). */

@@ -1,8 +1,9 @@
 import { OrderBook } from '@flotilla/machine/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { PAGE_BYTES, type Run, type RunOrder } from '@flotilla/tenants/internal';
+import { type CallNote, PAGE_BYTES, type Run, type RunOrder } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { boundValues } from './bounded-rows.js';
+import { sqliteMessageOf } from './call-notes.js';
 import { runTogether } from './shared-transaction.js';
 import { runCommand, runQuery, type TenantCall, type TenantFunctions } from './tenant-calls.js';
 
@@ -23,7 +24,7 @@ export interface Batch {
 }
 
 /** What the first calls of a batch have done beside their writes. The outcomes are by request. */
-export type BatchResult = Pick<Run, 'outcomes' | 'recorded'>;
+export type BatchResult = Pick<Run, 'outcomes' | 'recorded' | 'calls'>;
 
 /** @throws the failure of the connection */
 export function runBatch(connection: PlainConnection, batch: Batch): BatchResult {
@@ -32,14 +33,15 @@ export function runBatch(connection: PlainConnection, batch: Batch): BatchResult
   using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (order.record?.pages ?? 0)) : undefined;
   const newBook = (): OrderBook | undefined => facts && new OrderBook(facts, functions.commands, runtime);
   let book = newBook();
-  let calls = callsOf(batch, book);
+  const notes: CallNote[] = [];
+  let calls = callsOf(batch, book, notes);
   let outcomes =
     kind === 'commands'
       ? runTogether(connection, functions.commands, calls, { limit, isLast: endOfBatch(runtime) })
       : undefined;
   if (outcomes === undefined) {
     // The shared transaction was undone, and so are its orders.
-    if (book !== undefined && calls.length > 1) calls = callsOf(batch, (book = newBook()));
+    if (book !== undefined && calls.length > 1) calls = callsOf(batch, (book = newBook()), notes);
     outcomes = runEach(connection, batch, calls);
   }
   const left = outcomes;
@@ -50,10 +52,13 @@ export function runBatch(connection: PlainConnection, batch: Batch): BatchResult
   return {
     outcomes: requests.map((request) => left.splice(0, request.calls.length)).filter(({ length }) => length > 0),
     recorded,
+    calls: notes,
   };
 }
 
-function callsOf(batch: Batch, book: OrderBook | undefined): TenantCall[] {
+/** @param notes Gets one for each call that ends, in the place of that of an earlier run */
+function callsOf(batch: Batch, book: OrderBook | undefined, notes: CallNote[]): TenantCall[] {
+  let begunAt = 0;
   const { order, runtime, callerReaders } = batch;
   const [{ key, requests, recursionMs }, nowMs] = [order, Math.floor(runtime.wallClock())];
   return requests
@@ -66,7 +71,13 @@ function callsOf(batch: Batch, book: OrderBook | undefined): TenantCall[] {
       recursionMs,
       nowMs,
       orders: book && { book, index, origin },
-      begin: () => batch.begin(index),
+      begin() {
+        begunAt = runtime.now();
+        return batch.begin(index);
+      },
+      end(thrown) {
+        notes[index] = { ms: runtime.now() - begunAt, sqlError: sqliteMessageOf(thrown, call.args) };
+      },
       readsCaller: callerReaders && (() => void callerReaders.add(index)),
     }));
 }

@@ -2,7 +2,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CommandOrigin, OrderBook } from '@flotilla/machine/internal';
-import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { decodeValue, failureOutcome, returned, thrownBy } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import {
   HAS_FULL_TEXT,
@@ -48,6 +48,8 @@ export interface TenantCall {
   readonly recursionMs: number;
   /** Called when it begins to run. The result tells whether it must stop. */
   readonly begin?: () => () => boolean;
+  /** Called when its function has ended, with what that has thrown. */
+  readonly end?: (thrown: unknown) => void;
   /** For a query: `db.now`. */
   readonly nowMs: number;
   /** For a command. Without a book, it can order nothing. */
@@ -99,7 +101,7 @@ export function runQuery(connection: PlainConnection, queries: SqlFunctions, giv
 export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
-  { key, caller, call, recursionMs, begin, readsCaller, nowMs, orders }: TenantCall,
+  { key, caller, call, recursionMs, begin, end, readsCaller, nowMs, orders }: TenantCall,
   writes: TenantWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
@@ -116,14 +118,17 @@ export function runFunctionOf(
     if (readsCaller !== undefined) Object.defineProperty(db, 'caller', { get: () => (readsCaller(), caller) });
     return run.call(functions, db, ...(args as never[]));
   };
+  let thrown: unknown;
   try {
     const target = targetOf(connection, limits.checkCall);
     const result = whileChecking(limits.checkRecursion, () => runFunction(target, work, writes));
     if (limits.stop === undefined) return result;
   } catch (error) {
+    thrown = error;
     if (limits.stop === undefined) throw error;
   } finally {
     orders?.book.end();
+    end?.(thrownBy(thrown));
   }
   // The function may have caught it, and Deno passes on only its message.
   throw limits.stop;

@@ -131,13 +131,13 @@ export class TenantEngine {
       tenant.checkBeforeRun(begun);
       if (order.deployed !== undefined) migrateAndCompare(tenant.connection, this.migrations, order, order.deployed);
       else if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key), order);
-      const { outcomes, recorded } = runBatch(tenant.connection, batch);
+      const { outcomes, recorded, calls } = runBatch(tenant.connection, batch);
       const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.
       const isLogged = record === undefined ? outcomes.flat().some(isReturned) : kind === 'commands' || mustMigrate;
       const changed = isLogged ? tenant.takeChange() : undefined;
       isSettled = changed === undefined;
-      if (changed === undefined) return { ...NO_CHANGE, outcomes, recorded, runMs, [Symbol.dispose]: end };
+      if (changed === undefined) return { ...NO_CHANGE, outcomes, recorded, calls, runMs, [Symbol.dispose]: end };
       try {
         // Many short commands have not read much.
         tenant.checkAfterRun(runMs > 2 * BATCH.ms ? runMs : runMs / Math.max(1, outcomes.flat().length));
@@ -154,6 +154,7 @@ export class TenantEngine {
         ...run,
         outcomes,
         recorded,
+        calls,
         [Symbol.dispose]() {
           run[Symbol.dispose]();
           end();

@@ -44,11 +44,11 @@ async function serve(settings: ThreadSettings): Promise<void> {
   };
   let open: EngineRun | undefined;
   const begin = (run: EngineRun, order?: RunOrder): void => {
-    const { outcomes, first, writtenPages, runMs, callerReaders, recorded } = run;
+    const { outcomes, first, writtenPages, runMs, callerReaders, recorded, calls } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
     const isKept = order !== undefined && (open === run || engine.isOpen(order));
-    answer({ value: { outcomes, first, writtenPages, runMs, callerReaders, recorded, isKept } }, first);
+    answer({ value: { outcomes, first, writtenPages, runMs, callerReaders, recorded, calls, isKept } }, first);
   };
   port.on('message', (message: Question | Notice) => {
     if (message.kind === 'release') {

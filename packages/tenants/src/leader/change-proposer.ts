@@ -11,7 +11,7 @@ import { PAGE_BYTES } from '../format/page-sums.js';
 import { type Change, encodeEntry, type TenantEntry } from '../format/tenant-entry.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import type { TenantMember } from '../tenant-member.js';
+import { reportTenantEvent, type TenantMember } from '../tenant-member.js';
 import { GroupCommit } from './group-commit.js';
 import type { FreeSpace } from './free-space.js';
 import { SpaceReservation } from './space-reservation.js';
@@ -57,7 +57,9 @@ export class ChangeProposer {
 
   /** Resolves to false if the entry was computed from another state, or if one of the requests was not new. */
   async propose(group: number, entry: TenantEntry, payload: Payload = {}): Promise<boolean> {
-    return (await this.#submit(group, entry, payload)) !== undefined;
+    const isApplied = (await this.#submit(group, entry, payload)) !== undefined;
+    if (isApplied && entry.kind === 'remove') reportTenantEvent(this.#member.node, 'tenant.removed', entry.key);
+    return isApplied;
   }
 
   /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */

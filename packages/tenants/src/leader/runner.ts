@@ -111,6 +111,13 @@ export interface VacuumOrder extends Pick<RunOrder, 'key' | 'paths'> {
   readonly record: TenantRecord;
 }
 
+/** How the function of one call has run. */
+export interface CallNote {
+  readonly ms: number;
+  /** The message of SQLite, if an error of that has ended it. It has no argument of the call. */
+  readonly sqlError: string | undefined;
+}
+
 /** What a run has found. It has not written to the tenant's file. */
 export interface Run extends Disposable {
   /** Those of the first requests, and of the last one perhaps only its first calls. There is at least one call's. */
@@ -123,6 +130,8 @@ export interface Run extends Disposable {
   readonly runMs?: number | undefined;
   /** The indexes of the queries that have read `db.caller`. Undefined if that is not known. */
   readonly callerReaders?: readonly number[] | undefined;
+  /** By the index of each call whose function has begun. */
+  readonly calls?: readonly (CallNote | undefined)[] | undefined;
   /** Undefined if its commands have neither ordered nor guessed anything. */
   readonly recorded?: RecordedOrders | undefined;
   /** Rejects with StorageCorrupt or StorageFailed. */

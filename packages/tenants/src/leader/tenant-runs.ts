@@ -14,7 +14,8 @@ import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import { checkLeads, type DatabaseMember } from '../tenant-member.js';
+import { checkLeads, type DatabaseMember, reportTenantEvent } from '../tenant-member.js';
+import { CallMeter } from './call-meter.js';
 import type { ChangeProposer, Payload } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
 import { FileChecks } from './file-checks.js';
@@ -71,6 +72,7 @@ export class TenantRuns {
   readonly #deploys: Deploys;
   readonly #checks: FileChecks;
   readonly #limits: SizeLimits;
+  readonly #meter: CallMeter;
   /** The last term in which each replica has applied all entries of the earlier ones. */
   readonly #appliedTerms = new WeakMap<TenantReplica, number>();
   #random = new ByteReader(new Uint8Array(0));
@@ -78,6 +80,7 @@ export class TenantRuns {
   constructor(member: DatabaseMember, { mending, deploys, space, proposer }: RunParts, tenantBytesMax: number) {
     this.#deploys = deploys;
     this.#member = member;
+    this.#meter = new CallMeter(member);
     this.#checks = new FileChecks(member, mending);
     this.space = space;
     this.#limits = new SizeLimits(this.space, tenantBytesMax);
@@ -182,6 +185,7 @@ export class TenantRuns {
       version: record.version,
     };
     using run = await runner.run(order, watch);
+    this.#meter.record(key, order, run);
     watch.ended(run);
     return run;
   }
@@ -219,6 +223,7 @@ export class TenantRuns {
     const begunAt = runtime.now();
     try {
       const run = await this.#checks.run(tenant, () => runner.run({ ...order, ...this.#limits.ofRun(tenant) }, watch));
+      this.#meter.record(key, calls, run);
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? notedOf(tenant.wanted) : record;
@@ -261,7 +266,13 @@ export class TenantRuns {
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, tenant.record?.pages ?? 0) };
     const run = await this.#member.runner.load({ ...order, ...this.#migrationOrder(tenant), limit });
-    return this.#ran(tenant, run, { version: this.#newVersion(), ...notedOf(tenant.wanted), keptPages: 0 });
+    const ran = this.#ran(tenant, run, { version: this.#newVersion(), ...notedOf(tenant.wanted), keptPages: 0 });
+    const log = async (payload: Payload): Promise<boolean> => {
+      const isApplied = await ran.log(payload);
+      if (isApplied) reportTenantEvent(this.#member.node, 'tenant.replaced', tenant.key);
+      return isApplied;
+    };
+    return { ...ran, log };
   }
 
   /** Writes an existing tenant anew, without its free pages. */

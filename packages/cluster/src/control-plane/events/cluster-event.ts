@@ -210,7 +210,34 @@ type OutboxEvent =
       readonly id: string;
       readonly kept: boolean;
       readonly error: string;
-    };
+    }
+  /**
+   * A command or a query of a tenant has run for over a second. A function gets one such event a minute, and `skipped`
+   * counts those that were left out before it.
+   */
+  | {
+      readonly name: 'tenant.slow_call';
+      readonly database: string;
+      readonly key: string;
+      readonly function: string;
+      readonly ms: number;
+      readonly skipped: number;
+    }
+  /** An error of SQLite has ended a command or a query of a tenant. It is limited as `tenant.slow_call` is. */
+  | {
+      readonly name: 'tenant.sql_error';
+      readonly database: string;
+      readonly key: string;
+      readonly function: string;
+      readonly error: string;
+      readonly skipped: number;
+    }
+  /** A tenant that this member leads was created or replaced from a file or a backup. */
+  | { readonly name: 'tenant.replaced'; readonly database: string; readonly key: string }
+  /** A tenant that this member leads was removed. */
+  | { readonly name: 'tenant.removed'; readonly database: string; readonly key: string }
+  /** A client has told this member that its backup is complete. */
+  | { readonly name: 'backup.completed' };
 
 /** A structured event of a node. Names and fields are stable, and fields are only ever added. */
 export type ClusterEvent =

@@ -1,0 +1,22 @@
+import { callOf } from '@flotilla/machine-format/internal';
+import { expect, test } from 'vitest';
+import { withResultCode } from '../connection/result-codes.js';
+import { sqliteMessageOf } from './call-notes.js';
+
+const { args } = callOf('search', ['Ada:secret', 'Zoë']);
+
+test.for([
+  ['no such table: bils', 'no such table: bils'],
+  ['no such column: ada', 'no such column'],
+  ['fts5: syntax error near "secret"', 'fts5'],
+  ["bad JSON path: 'Zoë'", 'bad JSON path'],
+])('the error "%s" is logged as "%s"', ([message, logged]) => {
+  const wrapped = new Error('Failed query', { cause: withResultCode(new Error(message)) });
+  expect(sqliteMessageOf(wrapped, args)).toBe(logged);
+});
+
+test('other errors have no message of SQLite, also if their causes form a circle', () => {
+  const error = new Error('own');
+  error.cause = error;
+  expect([sqliteMessageOf(error, args), sqliteMessageOf('text', args)]).toEqual([undefined, undefined]);
+});

@@ -256,7 +256,12 @@ test('a wrong timer refuses its command with an error of Flotilla', () =>
 /** Runs a cluster whose members have clocks of their own. `stepClock` sets that of the leader. */
 function withClocks(
   size: number,
-  steps: (one: Instance<typeof alarm>, runtime: Runtime, stepClock: (ms: number) => void) => Promise<void>,
+  steps: (
+    one: Instance<typeof alarm>,
+    runtime: Runtime,
+    stepClock: (ms: number) => void,
+    slowDownPeer: () => void,
+  ) => Promise<void>,
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
@@ -271,7 +276,7 @@ function withClocks(
       groups: groupsOfMachine(alarm),
       runtime: own,
     });
-    return { node, own };
+    return { node, own, name: address.slice(-2) };
   };
   const run = async (): Promise<void> => {
     const members = await Promise.all(seeds.map(start));
@@ -282,7 +287,9 @@ function withClocks(
       runtime,
     });
     const leader = members.find(({ node }) => node.groupStatus(1).role === 'leader')!;
-    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms));
+    const slowDownPeer = (): void =>
+      network.setLatency(300, members.find((each) => each !== leader)!.name, leader.name);
+    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms), slowDownPeer);
   };
   return world.settle(run());
 }
@@ -304,6 +311,14 @@ test.each([3_600_000, -3_600_000])(
       expect(await one.rung()).toEqual(['before', 'during', 'after']);
     }),
 );
+
+test('a leader whose clock jumps keeps the right time, although one voter answers too late', () =>
+  withClocks(3, async (one, runtime, stepClock, slowDownPeer) => {
+    await one.pad(1);
+    slowDownPeer();
+    stepClock(1_500_000);
+    expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
+  }));
 
 test('on a single member, this.now waits out a small step back, and follows the correction of a wrong clock', () =>
   withClocks(1, async (one, runtime, stepClock) => {

@@ -29,6 +29,8 @@ export class CheckedClock {
   readonly #runtime: Runtime;
   readonly #checks = new Map<number, Promise<void>>();
   #verdict: Verdict | undefined;
+  /** The last time that was found right, minus the monotonic clock. */
+  #rightSkewMs: number | undefined;
 
   constructor(node: ClusterNode, runtime: Runtime) {
     this.#node = node;
@@ -60,12 +62,26 @@ export class CheckedClock {
     return Math.abs(this.#runtime.wallClock() - now - skewMs) < JUMP_MS && (isRight || now - at < RECHECK_MS);
   }
 
+  /**
+   * After a jump, a slow voter may leave the check without a majority either way. Then the time from before the jump
+   * stands in for this node's clock, and counts if that makes a majority.
+   */
+  #timeBeforeJump(at: number, readings: ClockReadings | undefined): number | undefined {
+    if (readings === undefined || this.#rightSkewMs === undefined) return undefined;
+    const ms = at + this.#rightSkewMs;
+    const clocks = new Map(readings.clocks).set(this.#node.nodeId, { lowMs: ms, highMs: ms });
+    return judged(ms, { ...readings, clocks }).isRight ? ms : undefined;
+  }
+
   #ask(group: number): void {
     const runtime = this.#runtime;
     const { promise, resolve } = Promise.withResolvers<void>();
     const done = (readings: ClockReadings | undefined): void => {
       const [at, ownMs] = [runtime.now(), runtime.wallClock()];
-      this.#verdict = { at, skewMs: ownMs - at, ...judged(ownMs, readings) };
+      const judgement = judged(ownMs, readings);
+      const { isRight, majorityMs = isRight ? undefined : this.#timeBeforeJump(at, readings) } = judgement;
+      this.#verdict = { at, skewMs: ownMs - at, isRight, majorityMs };
+      if (isRight) this.#rightSkewMs = ownMs - at;
       this.#checks.delete(group);
       resolve();
     };

@@ -5,9 +5,9 @@
 export const NIGHTLY_TESTS: readonly string[] = [
   // CI keeps playground and console.
   'apps/playground/e2e/{accessibility,background,beyond-loopback,engines,member,simulation}.test.ts',
-  // CI keeps keys-documented, backup-documented, certificates, members and deployment-files.
+  // CI keeps keys-documented, backup-documented, tls, locks, members and deployment-files.
   'apps/server/e2e/{certificates,growing,pages,repair}-documented.test.ts',
-  'apps/server/e2e/{kubernetes,memory,slow-links,spiffe}.test.ts',
+  'apps/server/e2e/{certificates,kubernetes,lock-command,memory,slow-links,spiffe}.test.ts',
   // CI keeps upgrade, databases-upgrade and quic.
   'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
   // The single database. CI keeps its fast tests and packages/flotilla/e2e/sqlite.test.ts.

@@ -97,7 +97,7 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
         app,
         events,
         cluster: cluster as never,
-        deploy: async (...code) => void (await cluster.restart('n1', { machines: machinesOf(...code) })),
+        deploy: (...code) => cluster.restart('n1', { machines: machinesOf(...code) }),
         wait: (ms) => delay(runtime, ms),
         async work() {
           const all = [];

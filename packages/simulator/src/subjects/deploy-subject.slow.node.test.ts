@@ -19,18 +19,10 @@ test.for([
   expect([...result.counts.keys()].filter((kind) => kind.startsWith('release: '))).toHaveLength(11);
 });
 
-test.for([1, 3])(
-  'after bad releases, restores and a retry, each tenant has one recurring job, with seed %i',
-  async (seed) => {
-    const result = await simulate({
-      ...PLAN,
-      nodes: 3,
-      subject: await mistakeSubject(),
-      seeds: { from: seed, to: seed },
-    });
-    expect(result.violations.map(({ violation }) => violation)).toEqual([]);
-    expect([...result.counts.keys()]).toEqual(
-      expect.arrayContaining(['retry: Error', 'retry: RestoredError', 'retry: MissingCodeError']),
-    );
-  },
-);
+test('after bad releases, restores and a retry, each tenant has one recurring job', async () => {
+  const result = await simulate({ ...PLAN, nodes: 3, subject: await mistakeSubject(), seeds: { from: 1, to: 4 } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect([...result.counts.keys()]).toEqual(
+    expect.arrayContaining(['retry: Error', 'retry: RestoredError', 'retry: MissingCodeError']),
+  );
+});

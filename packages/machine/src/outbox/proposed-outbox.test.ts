@@ -4,7 +4,11 @@ import { PendingChanges } from '../instance/pending-changes.js';
 import { ProposedOutbox } from './proposed-outbox.js';
 
 test('a removal deletes each kept timer once, and none that a pending entry has deleted', () => {
-  const [kept, cancelledBefore, cancelledNow] = ['1', '2', '3'].map((id) => KEPT_TIMER_PREFIX + id) as [string, string, string];
+  const [kept, cancelledBefore, cancelledNow] = ['1', '2', '3'].map((id) => KEPT_TIMER_PREFIX + id) as [
+    string,
+    string,
+    string,
+  ];
   const keyChanges = [
     new Map([kept, cancelledBefore, cancelledNow].map((suffix) => [suffix, new Uint8Array(1)])),
     new Map([[cancelledBefore, undefined]]),

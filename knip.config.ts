@@ -78,7 +78,19 @@ const config: KnipConfig = {
   ignoreIssues: { 'package.json': ['subpaths'] },
   // An exported function may name a type of its own file.
   ignoreExportsUsedInFile: { interface: true, type: true },
-  ignoreBinaries: ['caddy', 'flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'script', 'umount', 'unshare'],
+  ignoreBinaries: [
+    'caddy',
+    'flotilla',
+    'go',
+    'mount',
+    'nx',
+    'openssl',
+    'prlimit',
+    'promtool',
+    'script',
+    'umount',
+    'unshare',
+  ],
   // The native QUIC library is an optional peer that is imported on request. Two limits may have the same value.
   exclude: ['optionalPeerDependencies', 'duplicates'],
   // The projects in vitest.config.ts depend on the command line.

@@ -117,7 +117,7 @@ test.for(['b', 'bc'])('seeds that never vote are not waited for as voters: %s', 
   expect(votersOf(nodes[0])).toEqual([1, 1, 1]);
 });
 
-test('a member that is no seed, and never votes, takes the place of no seed', async () => {
+test('a page that joins during the founding does not count as a seed', async () => {
   const { world, nodes } = seedsOf('abc');
   const [a, b, c] = nodes;
   for (const node of [b, c]) node.cannotDial = nodes;

@@ -107,7 +107,7 @@ const codeOf = (pattern: string): string =>
     .join('');
 
 test('the CommonJS build has no import(), which Jest refuses', () => {
-  // Without an argument it is no code, but part of a message of the parser.
+  // An error message of the parser has the words `import()`, without an argument.
   expect(codeOf('*.cjs').match(/(?<![`.\w])import\((?!\)).*/g)).toBeNull();
 });
 

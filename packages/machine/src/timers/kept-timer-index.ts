@@ -1,6 +1,6 @@
 import { intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 
-/** The failed timers of one command may take this share of a member's quota, but no more than `COMMAND_BYTES_MAX`. */
+/** The failed timers of one command may take this share of a member's quota, up to `COMMAND_BYTES_MAX`. */
 const QUOTA_SHARE = 0.1;
 const COMMAND_BYTES_MAX = 256 * 1_048_576;
 /** Those of all commands may take so many times as much. */

@@ -36,7 +36,7 @@ export function migrateAndCompare(
   const differences = [];
   let differing = [...fresh].filter(([title, { definition }]) => old.get(title)?.definition !== definition);
   if (differing.length > 0) {
-    // An imported file may always have differed from its migrations, which is no fault of this deploy. But a table
+    // An imported file may always have differed from its migrations, and this deploy is not to blame. But a table
     // that it had in addition is one if `IF NOT EXISTS` now takes it for the new table.
     const [earlier, replayed] = [before.history, historyOf(connection)].map((list) => partsAfter(migrations, list));
     const additional = objectsOf(before.parts);

@@ -80,7 +80,7 @@ export async function restoreTenant(
     workSize: work.length,
   });
   const outcome = await sendWithFiles(parts, key, [file, { size: work.length, read }], orderFor, options);
-  if (outcome === BELOW_LEVEL) throw notReady('the new leader does not know of cluster level 10; nothing was changed');
+  if (outcome === BELOW_LEVEL) throw notReady('the leader is still below cluster level 10; nothing was changed');
   return outcome as RestoreOutcome;
 }
 

@@ -12,6 +12,8 @@ export interface WaitingTimer {
 /** The timers of one instance, as the runs that count have left them. Its methods throw InvariantViolation. */
 export class TimerModel {
   readonly #waiting = new Map<string, WaitingTimer>();
+  /** Those that have failed or were set aside. */
+  readonly #kept = new Map<string, WaitingTimer>();
 
   /** The earliest first, and those of one time in the order in which they were set. */
   get waiting(): readonly WaitingTimer[] {
@@ -35,14 +37,26 @@ export class TimerModel {
     return timer;
   }
 
+  /** A timer that was taken out is kept as failed work. */
+  keep(timer: WaitingTimer): void {
+    this.#kept.set(timer.id, timer);
+  }
+
+  /** Takes a kept timer out; undefined if there is none with this id. */
+  takeKept(id: string): WaitingTimer | undefined {
+    const timer = this.#kept.get(id);
+    this.#kept.delete(id);
+    return timer;
+  }
+
   /** Lets the run of a call count. */
   apply(call: DrawnCall, { timerSteps, removesInstance }: Run): void {
     for (const step of timerSteps) {
       if (step.kind === 'schedule') this.#waiting.set(step.id, step);
-      else if (this.#waiting.delete(step.id) !== step.wasWaiting) {
+      else if ((this.#waiting.delete(step.id) || this.#kept.delete(step.id)) !== step.wasWaiting) {
         violated('timers', `in ${callText(call)}, cancel wrongly returned ${step.wasWaiting}`);
       }
     }
-    if (removesInstance) this.#waiting.clear();
+    if (removesInstance) for (const timers of [this.#waiting, this.#kept]) timers.clear();
   }
 }

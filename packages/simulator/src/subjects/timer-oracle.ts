@@ -1,9 +1,19 @@
 // Checks the entries in which a leader has run timers: each timer runs once, not early, and on the present state.
-import { decodeTimer, decodeValue, TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import {
+  decodeOutboxItem,
+  decodeTimer,
+  decodeValue,
+  FAILED_PREFIX,
+  isObject,
+  type OutboxItem,
+  TIMER_PREFIX,
+  workOfTimer,
+} from '@flotilla/machine-format/internal';
 import type { ChangeEntry } from '@flotilla/machine/internal';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, type Key } from '../machines/call-outcome.js';
 import type { MachineModel } from '../machines/machine-model.js';
+import type { WaitingTimer } from '../machines/timer-model.js';
 import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.js';
 
 interface TimerContext {
@@ -27,23 +37,50 @@ export function applyTimerEntry(place: TimerContext, entry: ChangeEntry): void {
   const gone = ids.find((id) => !timers.has(id));
   if (gone !== undefined) violated('timers', `the timer ${gone} ran twice, or after it was cancelled`);
   if (entry.removesInstance || entry.deletes.includes('')) return applyRemoval(place, ids);
+  const ended: WaitingTimer[] = [];
   for (const id of ids) {
     // An earlier run in this entry has cancelled it.
     if (!timers.has(id)) continue;
-    const { call } = timers.take(id, clockMs);
-    const receipt = receipts.get(call.number);
-    if (receipts.delete(call.number)) model.apply(call, watched.runs.get(receipt as number) as Run);
-    else checkFailed(watched, call);
+    const timer = timers.take(id, clockMs);
+    const receipt = receipts.get(timer.call.number);
+    if (receipts.delete(timer.call.number)) {
+      model.apply(timer.call, watched.runs.get(receipt as number) as Run);
+    } else {
+      timers.keep(timer);
+      ended.push(timer);
+    }
+  }
+  const kept = keptIn(entry);
+  for (const timer of ended) {
+    // A later run in this entry has cancelled it.
+    if (timers.takeKept(timer.id) === undefined) continue;
+    const item = kept.get(workOfTimer(timer.id)?.id ?? timer.id);
+    if (item?.awaitsCode !== true) checkFailed(watched, timer.call);
+    if (item !== undefined) timers.keep({ ...timer, id: item.id });
+  }
+  for (const { suffix } of entry.puts.filter((put) => put.suffix.startsWith(TIMER_PREFIX))) {
+    const id = suffix.slice(TIMER_PREFIX.length);
+    const resumed = timers.takeKept(workOfTimer(id)?.id ?? id);
+    if (resumed !== undefined) timers.add({ ...resumed, id });
   }
   if (receipts.size > 0) violated('timers', 'a timer has run, and its entry does not delete it');
+}
+
+/** The timers that an entry keeps as failed work, by the ids of their items. */
+function keptIn({ puts }: ChangeEntry): Map<string, OutboxItem> {
+  const items = puts
+    .filter(({ suffix }) => suffix.startsWith(FAILED_PREFIX))
+    .map(({ value }) => decodeOutboxItem(value));
+  return new Map(items.map((item) => [item.id, item]));
 }
 
 /** The runs that count, by the numbers of their calls. */
 export function receiptsIn({ puts }: ChangeEntry): Map<number, number> {
   const given = puts
     .filter(({ suffix }) => suffix.startsWith(TIMER_PREFIX))
-    .flatMap(({ value }) => decodeValue(decodeTimer(value).args) as (RunMark | DrawnCall)[]);
-  return new Map(given.filter((each) => 'run' in each).map(({ call, run }) => [call, run]));
+    .flatMap(({ value }) => decodeValue(decodeTimer(value).args) as unknown[]);
+  const marks = given.filter((each): each is RunMark => isObject(each) && 'run' in each);
+  return new Map(marks.map(({ call, run }) => [call, run]));
 }
 
 function checkFailed({ runsOfTimers }: WatchedMachine, call: DrawnCall): void {

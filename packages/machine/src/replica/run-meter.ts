@@ -27,7 +27,9 @@ export class RunMeter {
 
   /** @param begun By the monotonic clock */
   ran(machine: string, kind: RunKind, begun: number, hasSucceeded: boolean): void {
-    const series = this.#series.get(machine)?.get(kind) as Series;
+    const series = this.#series.get(machine)?.get(kind);
+    // The crash points run tenants without a machine.
+    if (series === undefined) return;
     series.durations.add((this.#runtime.now() - begun) / 1_000);
     if (!hasSucceeded) series.failures++;
   }

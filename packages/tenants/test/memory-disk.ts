@@ -39,7 +39,7 @@ export function memoryDisk(): TenantDisk & { readonly files: Map<string, Uint8Ar
         files.delete(path);
       }
     },
-    list: (folder) => below(folder).map((path) => path.slice(folder.length + 1)),
+    list: (folder) => [...new Set(below(folder).map((path) => path.slice(folder.length + 1).split('/')[0]!))],
     removeFolder: async (folder) => below(folder).forEach((path) => files.delete(path)),
     sync: async () => undefined,
     freeBytes: async () => undefined,

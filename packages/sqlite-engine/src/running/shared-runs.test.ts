@@ -143,3 +143,17 @@ test('the shared connection tells nothing of the last changes, and finds a damag
     expect.objectContaining({ code: 'StorageCorrupt' }),
   );
 });
+
+test('tenants whose schemas differ only beyond the first page do not get the schema of each other', async () => {
+  await using folder = await temporaryFolder();
+  using tenants = tenantsIn(folder.path, true);
+  const columns = Array.from({ length: 30 }, (_, at) => `column_${at} TEXT`).join();
+  const wideTables = Array.from({ length: 12 }, (_, at) => `CREATE TABLE wide${at} (${columns})`);
+  for (const key of ['ada', 'bob']) tenants.call(key, 'commands', wideTables);
+  // The next table of this tenant gets another root page.
+  tenants.call('bob', 'commands', ['INSERT INTO wide0 (column_0) VALUES (zeroblob(9000))']);
+  for (const key of ['ada', 'bob']) tenants.call(key, 'commands', ['CREATE TABLE late AS SELECT $name AS name']);
+  tenants.call('cy', 'commands', ['SELECT 1']);
+  for (const key of ['ada', 'bob'])
+    expect(tenants.call(key, 'queries', ['SELECT * FROM late'])).toEqual([[{ name: `${key}-secret` }]]);
+});

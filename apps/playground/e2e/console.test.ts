@@ -79,6 +79,17 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
     expect(x + wide).toBeLessThan(width);
   });
 
+  test('shows all 16 groups without scrolling, and says when a table scrolls sideways', async () => {
+    await using own = await Fleet.start(join(folder.path, 'many'), { count: 1, groups: 16 });
+    await using page = await open(own);
+    await page.getByTestId('group-16').waitFor();
+    const table = page.locator('.groups .table');
+    expect(await table.evaluate(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)).toBe(0);
+    expect(await table.locator('.scroll-hint').count()).toBe(0);
+    await table.locator('table').evaluate(({ style }) => void (style.minWidth = '200rem'));
+    await table.locator('.scroll-hint').waitFor();
+  });
+
   test('shows that a server is down', async () => {
     await using own = await Fleet.start(join(folder.path, 'gone'), { groups: 1 });
     await using page = await open(own);

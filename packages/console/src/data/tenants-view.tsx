@@ -57,7 +57,7 @@ export function TenantsView({ api, database, databases, choose, hasToken }: Tena
   const show = (tenants: readonly Tenant[]): VNode => (
     <Table
       of="figures"
-      titles={['Tenant', 'Size', 'Migrations', 'Changed', 'Actions']}
+      titles={['Tenant', 'File size', 'Migrations', 'Changed', 'Actions']}
       rows={tenants.map((tenant) => rowOf(tenant, { api, database }, act, () => open(tenant)))}
     />
   );
@@ -94,6 +94,9 @@ export function TenantsView({ api, database, databases, choose, hasToken }: Tena
       <Listing read={read} show={show} ifEmpty="No tenants." changes={steps}>
         <Field label="Prefix" name="prefix" placeholder="any start" />
       </Listing>
+      <p class="card note">
+        <code>flotilla tenant top</code> shows the busiest tenants, and with <code>--sort bytes</code> the largest.
+      </p>
       <CopyFrom {...{ api, database, act }} />
       <section class="card" aria-label="Backup">
         <h2>Backup</h2>

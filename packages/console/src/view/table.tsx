@@ -1,4 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { useWidth } from './use-width.js';
 
 interface TableProps {
   readonly titles: readonly string[];
@@ -9,10 +11,15 @@ interface TableProps {
   readonly testIds?: readonly string[];
 }
 
-/** A table whose rows become cards where it has little room. */
+/** A table whose rows become cards where it has little room. It says so if it must scroll all the same. */
 export function Table({ titles, rows, of, testIds }: TableProps): VNode {
+  const [place] = useWidth<HTMLDivElement>(0);
+  const [scrolls, setScrolls] = useState(false);
+  // After each render, since new rows and a new width can both change it.
+  useLayoutEffect(() => setScrolls(place.current !== null && place.current.scrollWidth > place.current.clientWidth));
   return (
-    <div class="table">
+    <div class={scrolls ? 'table scrolls' : 'table'} ref={place} tabIndex={scrolls ? 0 : undefined}>
+      {scrolls ? <p class="scroll-hint">Scroll sideways for more columns →</p> : null}
       <table class={of}>
         <thead>
           <tr>

@@ -173,6 +173,22 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     leader: 1,
     nodes: [1],
   });
+  const { bytes } = JSON.parse(await output('tenant show large --json'));
+  const load = { isOn: true };
+  const busiest = output('tenant top --limit 2 --json').finally(() => (load.isOn = false));
+  while (load.isOn) await tenants.of('a\tb').names();
+  expect(JSON.parse(await busiest).tenants).toMatchObject([
+    { database: 'default', key: 'a\tb', leader: 1, callsPerSecond: expect.toSatisfy((rate: number) => rate > 0) },
+    { key: 'large', bytes, callsPerSecond: 0 },
+  ]);
+  const [largest, vshards, top] = await Promise.all(
+    ['tenant top --sort bytes', 'vshards --sort bytes --json', 'top --json'].map((command) =>
+      output(`${command} --interval-ms 100`),
+    ),
+  );
+  expect(largest).toMatch(/^.*\ndefault +large .*\n(.*\n)?default +a\\\w+b /);
+  expect(JSON.parse(vshards!).vshards[0].fileBytes).toBe(bytes);
+  expect(JSON.parse(top!).nodes[0].fileBytes).toBeGreaterThan(bytes);
   await output('tenant copy-to large.db large');
   await output('tenant copy-from large.db second');
   expect(JSON.parse(await output('status --json'))).toMatchObject({ tenants: { count: 4, unmigrated: 0 } });

@@ -1,6 +1,6 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
-import { check, FLAG as BOOLEAN, invalidArgument, isRecord, LIST, WHOLE } from '@flotilla/errors/internal';
+import { check, FLAG as BOOLEAN, invalidArgument, isRecord, LIST, POSITIVE, WHOLE } from '@flotilla/errors/internal';
 import { CORDON_DURATION, isSpiffeId } from '@flotilla/routing/internal';
 import type { GroupAtMoment } from './moment.js';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
@@ -61,12 +61,19 @@ export const PUBLIC_KEY: Field<PublicTokenKey> = {
   read: readPublicTokenKey,
 };
 
-export function text(rule: Rule): Field<string> {
-  const read = (value: unknown, name: string): string => {
+export function checked<T>(rule: Rule): Field<T> {
+  const read = (value: unknown, name: string): T => {
     check(name, value, rule);
-    return value as string;
+    return value as T;
   };
   return { rule, read };
+}
+
+export function upTo(max: number): Field<number> {
+  return checked({
+    must: `be an integer from 1 to ${max}`,
+    holds: (value) => POSITIVE.holds(value) && (value as number) <= max,
+  });
 }
 
 /** False by default. */

@@ -1,6 +1,8 @@
+import { oneOf, TEXT } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
 import {
+  checked,
   CORDON_MS,
   FLAG,
   GROUPS_AT_MOMENT,
@@ -10,8 +12,8 @@ import {
   PINS,
   PUBLIC_KEY,
   type Shape,
-  text,
   TRUE_OR_ABSENT,
+  upTo,
 } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
 import type {
@@ -27,6 +29,13 @@ import type {
 } from './admin-reports.js';
 import type { Moment } from './moment.js';
 import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
+import {
+  TENANT_SORTS,
+  TOP_TENANTS_INTERVAL_MS_MAX,
+  TOP_TENANTS_MAX,
+  type TopTenantReport,
+  type TopTenantsQuestion,
+} from './top-tenants.js';
 
 type Ids = readonly number[];
 
@@ -85,6 +94,20 @@ export class AdminOperations {
     effect: 'read',
     args: { groups: IDS },
     result: [{ vshard: 'number', requests: 'number', keys: 'number', bytes: 'number' }],
+  };
+
+  /** The busiest and the largest tenants of the asked node, in any order. Since 0.10.0. */
+  readonly topTenants: Operation<TopTenantsQuestion, readonly TopTenantReport[]> = {
+    action: 'measuring tenants',
+    role: 'read-only',
+    effect: 'read',
+    args: {
+      sort: checked(oneOf(...TENANT_SORTS)),
+      limit: upTo(TOP_TENANTS_MAX),
+      intervalMs: upTo(TOP_TENANTS_INTERVAL_MS_MAX),
+      database: optional(checked<string>(TEXT)),
+    },
+    result: [{ database: 'text', group: 'number', bytes: 'number', calls: 'number', runMs: 'number' }],
   };
 
   /** Nodes with their replicas, as the asked node knows them. */
@@ -205,7 +228,7 @@ export class AdminOperations {
     action: 'removing a token key',
     role: 'admin',
     effect: 'idempotent',
-    args: { id: text(TOKEN_KEY_NAME) },
+    args: { id: checked(TOKEN_KEY_NAME) },
     decidedBy: group0,
   };
 
@@ -214,7 +237,7 @@ export class AdminOperations {
     action: 'revoking a subject',
     role: 'admin',
     effect: 'idempotent',
-    args: { subject: text(SUBJECT) },
+    args: { subject: checked(SUBJECT) },
     decidedBy: group0,
   };
 

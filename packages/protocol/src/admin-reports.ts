@@ -125,6 +125,8 @@ export interface StoreReport {
   readonly historyVersions: number;
   /** Bytes in memory; an estimate. */
   readonly bytes: number;
+  /** The size of the files of its tenants. Missing on a server without databases, and before 0.10.0. */
+  readonly fileBytes?: number;
   readonly watchers: number;
 }
 
@@ -137,4 +139,6 @@ export interface VshardReport {
   readonly keys: number;
   /** Memory of those keys and their values, in bytes, without history; an estimate. */
   readonly bytes: number;
+  /** The size of the files of its tenants. Missing if it has none or its group was not asked for, and before 0.10.0. */
+  readonly fileBytes?: number;
 }

@@ -239,3 +239,10 @@ export { encodeCallOnceRequest, IDEMPOTENCY_KEY_PATTERN, type KeyedCall } from '
 export { PACKED_PAGES, TENANT_BLOCK, TENANTS_BACKUP_VERSION, type TenantBlock } from './backup-format.js';
 export { type BackupTenants, TenantTally } from './backup-summary.js';
 export { partsOfQualifiedKey, QUALIFIED_KEY, qualifiedKey } from './qualified-keys.js';
+export {
+  TENANT_SORTS,
+  TOP_TENANTS_INTERVAL_MS_MAX,
+  TOP_TENANTS_MAX,
+  type TopTenantReport,
+  type TopTenantsQuestion,
+} from './top-tenants.js';

@@ -216,7 +216,18 @@ describe('the request lane', () => {
     { op: 'transfer', group: 3, to: 2 },
     { op: 'stores' },
     { op: 'vshards', groups: [1, 2] },
+    { op: 'topTenants', sort: 'time', limit: 20, intervalMs: 1_000, database: 'shop' },
   ];
+
+  test.each([{ limit: 0 }, { limit: 1_001 }, { intervalMs: 60_001 }, { sort: 'key' }])(
+    'a request for the top tenants with %o is refused',
+    (wrong) => {
+      const request = { op: 'topTenants', sort: 'calls', limit: 20, intervalMs: 1_000, ...wrong } as AdminRequest;
+      expect(() => decodeLaneRequest(encodeAdminRequest(request))).toThrow(
+        expect.objectContaining({ code: 'InvalidArgument' }),
+      );
+    },
+  );
 
   test.each(requests)('the request $op round-trips', (request) => {
     expect(decodeLaneRequest(encodeAdminRequest(request))).toEqual({ kind: 'admin', request });

@@ -21,6 +21,7 @@ import { FreeSpace } from './leader/free-space.js';
 import { LeaderFitness } from './leader/leader-fitness.js';
 import { type DatabaseOptions, ServedDatabase } from './served-database.js';
 import { type DatabaseMember, groupOf, leads, type TenantMember } from './tenant-member.js';
+import { TenantUsage } from './usage/tenant-usage.js';
 
 /** What a member that keeps files is made of. */
 export interface TenantOptions {
@@ -50,6 +51,7 @@ export class MemberTenants {
   readonly clientCopies: ClientCopies;
   readonly pages: PageSource;
   readonly followed: FollowedTenants;
+  readonly usage: TenantUsage;
   readonly #options: TenantOptions;
   readonly #copies: CopySource;
   readonly #fitness: LeaderFitness;
@@ -69,6 +71,7 @@ export class MemberTenants {
     ));
     const space = (this.space = new FreeSpace(member));
     this.proposer = new ChangeProposer(member, space);
+    const usage = (this.usage = new TenantUsage(member));
     const shared = {
       all: () => this.databases.values(),
       mending,
@@ -76,6 +79,7 @@ export class MemberTenants {
       proposer: this.proposer,
       requests: new DatabaseRequests(node),
       work,
+      usage,
     };
     this.databases = new Map(
       [...options.databases].map(([name, each]) => [name, new ServedDatabase(member, shared, name, each)]),

@@ -33,6 +33,7 @@ export interface SharedParts {
   readonly proposer: ChangeProposer;
   readonly requests: DatabaseRequests;
   readonly work: DatabaseMember['work'];
+  readonly usage: DatabaseMember['usage'];
 }
 
 /** The parts of a member that run one database. */
@@ -61,6 +62,7 @@ export class ServedDatabase implements RequestParts {
       suitsOthers,
       requests: parts.requests,
       work: parts.work,
+      usage: parts.usage,
     });
     this.runner = runner;
     this.code = new MemberCode(member, () => this.deploys.checkAccepted());

@@ -8,6 +8,7 @@ import {
   belowLevel,
   type CallHandler,
   type CallRequest,
+  type FileUsage,
   type LoggedCall,
   type MachinesReport,
   type QueryRequest,
@@ -246,6 +247,10 @@ export class TenantHandler implements CallHandler {
   report(): MachinesReport | undefined {
     const ofMachines = this.#machines.report();
     return ofMachines && this.started?.isInUse === true ? reportWithTenants(this.started, ofMachines) : ofMachines;
+  }
+
+  get fileUsage(): FileUsage | undefined {
+    return this.started?.usage;
   }
 
   isFollowed(): boolean {

@@ -29,6 +29,7 @@ export interface DatabaseMember extends TenantMember {
   readonly requests: DatabaseRequests;
   /** @throws {FlotillaError} NotReady */
   readonly work: () => TenantWork;
+  readonly usage: { countCall(database: string, key: string, runMs: number): void };
 }
 
 export function groupOf(node: ClusterNode, key: string): number {

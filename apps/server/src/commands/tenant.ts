@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import type { FlotillaClient } from '@flotilla/client';
+import type { FlotillaClient, NodeReport } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
@@ -8,7 +8,13 @@ import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { databaseTotals, idAndName, nodeNames, reportsOf, type tenantTotals } from '@flotilla/node/internal/health';
 import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
-import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import {
+  DEFAULT_MACHINE,
+  TENANT_SORTS,
+  TOP_TENANTS_INTERVAL_MS_MAX,
+  TOP_TENANTS_MAX,
+  type TopTenantsQuestion,
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import {
   checkTenantKey,
@@ -26,6 +32,8 @@ import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
+import { type Cell, NO_LEADER, printTable } from '../output/table.js';
+import { type TenantFigure, tenantFigures } from '../top/tenant-figures.js';
 import { restoreLines } from './machine-text.js';
 import { migrateAll } from './migrate-all.js';
 
@@ -42,18 +50,23 @@ interface ChangeOptions extends TenantOptions {
 
 /** `flotilla tenant`: the tenants of a cluster's databases. It needs none of their code. */
 export function tenantCommand(): Command {
-  return commandGroup('tenant', 'list, copy, replace, remove, vacuum and migrate the SQLite databases of tenants', [
-    listCommand(),
-    showCommand(),
-    copyToCommand(),
-    copyFromCommand(),
-    removeCommand(),
-    vacuumCommand(),
-    subcommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
-      (options: TenantOptions) =>
-        withTenants(options, (client, database) => migrateAll(client.machine(database), 'tenants', options)),
-    ),
-  ]);
+  return commandGroup(
+    'tenant',
+    'list, measure, copy, replace, remove, vacuum and migrate the SQLite databases of tenants',
+    [
+      listCommand(),
+      topCommand(),
+      showCommand(),
+      copyToCommand(),
+      copyFromCommand(),
+      removeCommand(),
+      vacuumCommand(),
+      subcommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
+        (options: TenantOptions) =>
+          withTenants(options, (client, database) => migrateAll(client.machine(database), 'tenants', options)),
+      ),
+    ],
+  );
 }
 
 function listCommand(): Command {
@@ -76,6 +89,41 @@ function listCommand(): Command {
         }
       }),
     );
+}
+
+function topCommand(): Command {
+  return clusterCommand('top', 'show the busiest or the largest tenants')
+    .addOption(
+      new Option('--sort <by>', 'what comes first: the most calls, the longest time in calls, or the largest file')
+        .choices(TENANT_SORTS)
+        .default('calls'),
+    )
+    .option('--limit <count>', 'how many to show', wholeNumber(1, TOP_TENANTS_MAX), 20)
+    .option('--database <name>', 'only the tenants of this database')
+    .option(
+      '--interval-ms <ms>',
+      'time over which calls are counted',
+      wholeNumber(100, TOP_TENANTS_INTERVAL_MS_MAX),
+      1_000,
+    )
+    .action((options: ConnectionOptions & TopTenantsQuestion) =>
+      withClient(options, async ({ admin }) => {
+        const { sort, limit, intervalMs, database, timeoutMs } = options;
+        const statuses = await admin.statuses();
+        checkDatabase(reportsOf(statuses), database);
+        const figures = await tenantFigures(admin, statuses, { sort, limit, intervalMs, database }, timeoutMs);
+        if (options.json === true) return json(figures);
+        const { tenants, missing, missingGroups } = figures;
+        printTable(['DATABASE', 'TENANT', 'FILE', 'CALLS/S', 'RUN MS/S', 'GROUP', 'LEADER'], tenants.map(topRow));
+        for (const { server, reason } of missing) warn(`the figures lack the calls that ran on ${server}: ${reason}`);
+        if (missingGroups.length > 0) warn(`the list lacks the tenants of these groups: ${missingGroups.join(', ')}`);
+      }),
+    );
+}
+
+function topRow({ database, key, bytes, callsPerSecond, runMsPerSecond, group, leader }: TenantFigure): Cell[] {
+  const texts = [database, key ?? '(no key)', byteSize(bytes)].map((text) => ({ text }));
+  return [...texts, callsPerSecond ?? '?', runMsPerSecond ?? '?', group, leader ?? NO_LEADER];
 }
 
 function showCommand(): Command {
@@ -227,13 +275,20 @@ function withTenants(
     const all = databaseTotals(reports);
     const names = Object.keys(all);
     const { database = names.length === 1 ? (names[0] as string) : DEFAULT_MACHINE } = options;
-    if (reports.length > 0 && names.length === 0)
-      throw invalidArgument(
-        'endpoints',
-        'this cluster has no tenants, since its members run no result of defineDatabase',
-      );
-    if (reports.length > 0 && !names.includes(database))
-      throw invalidArgument('database', `give --database with one of ${names.join(', ')}`);
+    checkDatabase(reports, database);
     await work(client, database, all[database]);
   });
+}
+
+/** @param database Undefined for any. @throws {FlotillaError} InvalidArgument */
+function checkDatabase(reports: readonly NodeReport[], database: string | undefined): void {
+  if (reports.length === 0) return;
+  const names = Object.keys(databaseTotals(reports));
+  if (names.length === 0)
+    throw invalidArgument(
+      'endpoints',
+      'this cluster has no tenants, since its members run no result of defineDatabase',
+    );
+  if (database !== undefined && !names.includes(database))
+    throw invalidArgument('database', `give --database with one of ${names.join(', ')}`);
 }

@@ -5,15 +5,18 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
-import { byteSize } from '../output/numbers.js';
-import { errorLine, json } from '../output/print.js';
-import { type Cell, NO_LEADER, printTable } from '../output/table.js';
+import { json, warn } from '../output/print.js';
+import { type Cell, NO_LEADER, printTable, sizeCell } from '../output/table.js';
 import { type VshardFigure, vshardFigures } from '../top/vshard-figures.js';
 
-const SORT_FIELDS = { requests: 'requestsPerSecond', bytes: 'bytes', keys: 'keys' } as const;
+const SORTS = {
+  requests: ({ requestsPerSecond }: VshardFigure): number => requestsPerSecond,
+  bytes: ({ bytes, fileBytes }: VshardFigure): number => (bytes ?? 0) + (fileBytes ?? 0),
+  keys: ({ keys }: VshardFigure): number => keys ?? 0,
+};
 
 interface VshardsOptions extends ConnectionOptions {
-  readonly sort: keyof typeof SORT_FIELDS;
+  readonly sort: keyof typeof SORTS;
   readonly limit: number;
   readonly group?: number;
   readonly intervalMs: number;
@@ -22,7 +25,11 @@ interface VshardsOptions extends ConnectionOptions {
 /** `flotilla vshards`: the busiest or the largest vShards. */
 export function vshardsCommand(): Command {
   return clusterCommand('vshards', 'show the busiest or the largest vShards')
-    .addOption(new Option('--sort <by>', 'what comes first').choices(Object.keys(SORT_FIELDS)).default('requests'))
+    .addOption(
+      new Option('--sort <by>', 'what comes first; bytes counts memory and files')
+        .choices(Object.keys(SORTS))
+        .default('requests'),
+    )
     .option('--limit <count>', 'how many to show', wholeNumber(1, VSHARD_COUNT), 20)
     .option('--group <id>', 'only the vShards of this group', wholeNumber(1))
     .option('--interval-ms <ms>', 'time over which requests are counted', wholeNumber(100, 3_600_000), 1_000)
@@ -33,18 +40,27 @@ export function vshardsCommand(): Command {
           throw new NotFound(`there is no group ${group}`);
         return await vshardFigures(client, systemRuntime, intervalMs);
       });
-      const field = SORT_FIELDS[options.sort];
+      const figureOf = SORTS[options.sort];
       const vshards = all
         .filter((figure) => group === undefined || figure.group === group)
-        .sort((a, b) => (b[field] ?? 0) - (a[field] ?? 0) || (b.bytes ?? 0) - (a.bytes ?? 0))
+        .sort((a, b) => figureOf(b) - figureOf(a) || SORTS.bytes(b) - SORTS.bytes(a))
         .slice(0, limit);
       if (options.json === true) return json({ vshards, missing });
-      printTable(['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'SIZE'], vshards.map(row));
-      for (const { server, reason } of missing) errorLine(`warning: the figures lack ${server}: ${reason}`);
+      const hasFiles = all.some(({ keys, fileBytes }) => keys !== null && fileBytes !== 0);
+      printTable(
+        ['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'MEMORY', ...(hasFiles ? ['FILES'] : [])],
+        vshards.map((figure) => row(figure, hasFiles)),
+      );
+      if (all.some(({ keys, fileBytes }) => keys !== null && fileBytes === null))
+        warn('the figures lack the files of some groups, since their servers run a release before 0.10');
+      for (const { server, reason } of missing) warn(`the figures lack ${server}: ${reason}`);
     });
 }
 
-function row({ vshard, group, leader, requestsPerSecond, keys, bytes }: VshardFigure): Cell[] {
-  const size = bytes === null ? '?' : byteSize(bytes);
-  return [vshard, group, leader ?? NO_LEADER, requestsPerSecond, keys ?? '?', { text: size }];
+function row(
+  { vshard, group, leader, requestsPerSecond, keys, bytes, fileBytes }: VshardFigure,
+  hasFiles: boolean,
+): Cell[] {
+  const sizes = hasFiles ? [bytes, fileBytes] : [bytes];
+  return [vshard, group, leader ?? NO_LEADER, requestsPerSecond, keys ?? '?', ...sizes.map(sizeCell)];
 }

@@ -1,5 +1,6 @@
 import { printable } from '@flotilla/node/internal';
 import CliTable from 'cli-table3';
+import { byteSize } from './numbers.js';
 import { type Tone, toned } from './print.js';
 
 /** The width of a terminal that does not report it. */
@@ -43,6 +44,11 @@ export function printTable(head: readonly string[], rows: readonly (readonly Cel
 
 /** The cell of a group without a leader. */
 export const NO_LEADER: Cell = { text: 'none', tone: 'bad' };
+
+/** @param bytes Null if unknown */
+export function sizeCell(bytes: number | null): Cell {
+  return { text: bytes === null ? '?' : byteSize(bytes) };
+}
 
 export function groupCell(group: number): Cell {
   return group === 0 ? '0 (metadata)' : String(group);

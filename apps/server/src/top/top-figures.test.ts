@@ -1,4 +1,4 @@
-import type { GroupReport, NodeAnswer, NodeReport } from '@flotilla/client';
+import type { GroupReport, NodeAnswer, NodeReport, StoreReport } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { topFigures, type TopFigures } from './top-figures.js';
 import { topLines } from './top-text.js';
@@ -39,6 +39,21 @@ test('the busy share is missing for a node that restarted or does not report it'
     [node(1, 0, 0, late), node(2, 0, 0, { ...late, hostEpoch: 2 }), node(3, 0, 0)],
   );
   expect(nodes.map(({ busy }) => busy)).toEqual([0.25, null, null]);
+});
+
+test('files have a column of their own, and are unknown on a member that does not report them', () => {
+  const machines = {
+    tenants: { count: 1, bytes: 0, unmigrated: 0, failedCount: 0, failed: [], damaged: [], slow: [] },
+  };
+  const answers = [node(1, 0, 0, { machines }), node(2, 0, 0, { machines })];
+  const store = { group: 1, keys: 1, bytes: 100 } as StoreReport;
+  const stores = new Map([
+    [1, [store]],
+    [2, [{ ...store, fileBytes: 4_096 }]],
+  ]);
+  const figures = topFigures({ atMs: 0, answers, stores }, { atMs: 1_000, answers, stores });
+  expect([...figures.nodes, ...figures.groups].map(({ fileBytes }) => fileBytes)).toEqual([null, 4_096, 4_096]);
+  expect(topLines(figures).at(-1)).toMatch(/100 B +4.0 KiB$/);
 });
 
 test('a small screen still shows the latest moves and any group without a reachable replica', () => {

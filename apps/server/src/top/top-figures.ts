@@ -7,7 +7,9 @@ import {
   idOf,
   nodeNames,
   reportsOf,
+  tenantTotals,
 } from '@flotilla/node/internal/health';
+import { METADATA_GROUP } from '@flotilla/routing';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 
@@ -39,7 +41,10 @@ export interface Load {
   /** Linearizable reads. */
   readonly readsPerSecond: number;
   readonly keys: number;
+  /** In memory. */
   readonly bytes: number;
+  /** The size of the files of tenants. Null if only members of a release before 0.10 were asked. */
+  readonly fileBytes: number | null;
 }
 
 /** A node in `flotilla top`. */
@@ -98,7 +103,15 @@ export function topFigures(before: TopSample, now: TopSample): TopFigures {
       replicas.filter(({ node }) => voters.includes(node)).map(({ appliedIndex }) => commit - appliedIndex),
     );
     const own = loads.filter((load) => load.group === group);
-    return { group, leader: leader ?? null, voters, vshardCount, lag, ...combined(own, highest) };
+    return {
+      group,
+      leader: leader ?? null,
+      voters,
+      vshardCount,
+      lag,
+      ...combined(own, highest),
+      ...(group === METADATA_GROUP && { fileBytes: 0 }),
+    };
   });
   return {
     nodes,
@@ -117,6 +130,7 @@ function replicaLoads(before: TopSample, now: TopSample): (Load & { readonly nod
   return reportsOf(now.answers).flatMap((report) => {
     const reads = new Map(sameProcess(before, report)?.groups.map(({ group, readsTotal }) => [group, readsTotal]));
     const stores = new Map(now.stores.get(report.id)?.map((store) => [store.group, store]));
+    const unreported = tenantTotals([report]) === undefined ? 0 : null;
     return report.groups.map(({ group, readsTotal }) => ({
       node: report.id,
       group,
@@ -124,17 +138,20 @@ function replicaLoads(before: TopSample, now: TopSample): (Load & { readonly nod
       readsPerSecond: rate(reads.get(group), readsTotal),
       keys: stores.get(group)?.keys ?? 0,
       bytes: stores.get(group)?.bytes ?? 0,
+      fileBytes: stores.get(group)?.fileBytes ?? unreported,
     }));
   });
 }
 
 /** Reads always add up, since only one replica serves each. */
 function combined(loads: readonly Load[], combine: (values: readonly number[]) => number): Load {
+  const files = loads.flatMap((load) => load.fileBytes ?? []);
   return {
     writesPerSecond: combine(loads.map((load) => load.writesPerSecond)),
     readsPerSecond: sum(loads.map((load) => load.readsPerSecond)),
     keys: combine(loads.map((load) => load.keys)),
     bytes: combine(loads.map((load) => load.bytes)),
+    fileBytes: files.length === 0 && loads.length > 0 ? null : combine(files),
   };
 }
 

@@ -1,10 +1,9 @@
 import { failures } from '@flotilla/node/internal/health';
-import { byteSize } from '../output/numbers.js';
 import { toned } from '../output/print.js';
-import { type Cell, NO_LEADER, table } from '../output/table.js';
+import { type Cell, NO_LEADER, sizeCell, table } from '../output/table.js';
 import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
 
-const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
+const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'MEMORY'];
 
 /**
  * The figures for people, in at most `rows` lines. Groups come last and the troubled and the busiest first, so quiet
@@ -22,13 +21,18 @@ export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INF
   const reasons = failures(figures.health)
     .slice(0, Math.floor(rows / 4))
     .map((text) => toned(text, 'bad'));
+  const hasFiles = groups.some(({ fileBytes }) => fileBytes !== 0);
+  const loadTitles = hasFiles ? [...LOAD_TITLES, 'FILES'] : LOAD_TITLES;
   const parts = [
     [summary(figures), ...reasons, ''].join('\n'),
-    table(['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...LOAD_TITLES], nodes.map(nodeRow)),
+    table(
+      ['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...loadTitles],
+      nodes.map((node) => nodeRow(node, hasFiles)),
+    ),
     ...(moveRows.length === 0 ? [] : [table(['MOVING', 'FROM', 'TO', 'PHASE'], moveRows)]),
     table(
-      ['GROUP', 'LEADER', 'VOTERS', 'VSHARDS', 'TRAILS BY', ...LOAD_TITLES],
-      groups.toSorted(byUrgency(figures)).map(groupRow),
+      ['GROUP', 'LEADER', 'VOTERS', 'VSHARDS', 'TRAILS BY', ...loadTitles],
+      groups.toSorted(byUrgency(figures)).map((group) => groupRow(group, hasFiles)),
     ),
   ];
   const lines = parts.join('\n').trimEnd().split('\n');
@@ -39,7 +43,8 @@ export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INF
 function summary({ nodes, groups, moves, splits }: TopFigures): string {
   const up = nodes.filter(({ state }) => state !== 'unreachable').length;
   const led = groups.filter(({ leader }) => leader !== null).length;
-  const total = (field: keyof Load): number => groups.reduce((sum, group) => sum + group[field], 0);
+  const total = (field: 'writesPerSecond' | 'readsPerSecond'): number =>
+    groups.reduce((sum, group) => sum + group[field], 0);
   return [
     toned(`${up}/${nodes.length} nodes up`, up === nodes.length ? 'good' : 'bad'),
     toned(`${led}/${groups.length} groups led`, led === groups.length && led > 0 ? 'good' : 'bad'),
@@ -49,7 +54,7 @@ function summary({ nodes, groups, moves, splits }: TopFigures): string {
   ].join(', ');
 }
 
-function nodeRow(node: TopNode): Cell[] {
+function nodeRow(node: TopNode, hasFiles: boolean): Cell[] {
   const { id, name, state, leads, holds, busy } = node;
   return [
     id === 0 ? '?' : id,
@@ -57,17 +62,17 @@ function nodeRow(node: TopNode): Cell[] {
     { text: state, tone: state === 'ready' ? 'good' : 'bad' },
     `${leads}/${holds}`,
     busy === null ? '-' : `${Math.round(100 * busy)}%`,
-    ...(state === 'unreachable' ? LOAD_TITLES.map(() => '-') : loadCells(node)),
+    ...loadCells(node, hasFiles).map((cell) => (state === 'unreachable' ? '-' : cell)),
   ];
 }
 
-function groupRow(row: TopGroup): Cell[] {
+function groupRow(row: TopGroup, hasFiles: boolean): Cell[] {
   const { group, leader, voters, vshardCount, lag } = row;
-  return [group, leader ?? NO_LEADER, voters.join(' '), vshardCount, lag, ...loadCells(row)];
+  return [group, leader ?? NO_LEADER, voters.join(' '), vshardCount, lag, ...loadCells(row, hasFiles)];
 }
 
-function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): Cell[] {
-  return [writesPerSecond, readsPerSecond, keys, { text: byteSize(bytes) }];
+function loadCells({ writesPerSecond, readsPerSecond, keys, bytes, fileBytes }: Load, hasFiles: boolean): Cell[] {
+  return [writesPerSecond, readsPerSecond, keys, sizeCell(bytes), ...(hasFiles ? [sizeCell(fileBytes)] : [])];
 }
 
 /** Groups without a leader, then those with the most problems. A server that is down gives most groups one. */

@@ -2,7 +2,7 @@ import type { FlotillaClient, NodeAnswer, VshardReport } from '@flotilla/client'
 import { groupsOf } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { withoutRemoved } from '@flotilla/node/internal/health';
+import { tenantTotals, withoutRemoved } from '@flotilla/node/internal/health';
 import { delay, type Runtime } from '@flotilla/runtime';
 
 const COUNTER_SPAN = 2 ** 32;
@@ -16,7 +16,10 @@ export interface VshardFigure {
   readonly requestsPerSecond: number;
   /** Null if no replica told its size. */
   readonly keys: number | null;
+  /** In memory. */
   readonly bytes: number | null;
+  /** The size of the files of its tenants. Also null if the replica runs a release before 0.10. */
+  readonly fileBytes: number | null;
 }
 
 /** All vShards, ascending, and the servers that the figures lack. */
@@ -60,25 +63,32 @@ export async function vshardFigures(
       counted.push(server);
     },
   );
+  const withoutFileSizes = new Set<number>();
+  await eachServer(counted, async ({ endpoint, report }) => {
+    if (tenantTotals([report]) === undefined) return;
+    if ((await admin.stores(endpoint)).some(({ fileBytes }) => fileBytes === undefined))
+      withoutFileSizes.add(report.id);
+  });
   const sources = Map.groupBy(groups, ({ replicas }) => {
     const usable = replicas.filter(({ node }) => counted.some(({ report }) => report.id === node));
-    return usable.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]?.node;
+    const rank = (node: number): number => Number(withoutFileSizes.has(node));
+    return usable.toSorted((a, b) => rank(a.node) - rank(b.node) || b.appliedIndex - a.appliedIndex)[0]?.node;
   });
   const sizes = new Map<number, VshardReport>();
-  const measured = new Set<number>();
+  /** The sizes of a vShard that has no data, by group. */
+  const measured = new Map<number, Pick<VshardFigure, 'keys' | 'bytes' | 'fileBytes'>>();
   await eachServer(counted, async ({ endpoint, report }) => {
     for (const { group } of sources.get(report.id) ?? []) {
       for (const size of await admin.vshards(endpoint, { groups: [group] }))
         if (size.keys > 0) sizes.set(size.vshard, size);
-      measured.add(group);
+      measured.set(group, { keys: 0, bytes: 0, fileBytes: withoutFileSizes.has(report.id) ? null : 0 });
     }
   });
   const leaders = new Map(groups.map(({ group, leader }) => [group, leader]));
   const vshards = owners.map((group, vshard): VshardFigure => {
-    const { keys, bytes } =
-      sizes.get(vshard) ?? (measured.has(group) ? { keys: 0, bytes: 0 } : { keys: null, bytes: null });
+    const { keys = null, bytes = null, fileBytes = null } = { ...measured.get(group), ...sizes.get(vshard) };
     const requestsPerSecond = Number((rates[vshard] ?? 0).toFixed(1));
-    return { vshard, group, leader: leaders.get(group) ?? null, requestsPerSecond, keys, bytes };
+    return { vshard, group, leader: leaders.get(group) ?? null, requestsPerSecond, keys, bytes, fileBytes };
   });
   return { vshards, missing: [...missing].map(([server, reason]) => ({ server, reason })) };
 }

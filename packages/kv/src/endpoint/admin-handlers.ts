@@ -53,6 +53,10 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   nodeStatus: ({ node, groups, hostStatus }) => ({ ...node.status(), ...machineStatus(groups), ...hostStatus() }),
   stores: storeReports,
   vshards: (services, { groups, signal }) => vshardReports(services, services.adminOnly === true ? [] : groups, signal),
+  topTenants: ({ adminOnly, groups }, { signal, ...question }) => {
+    if (adminOnly === true) throw noKeys();
+    return groups.calls?.fileUsage?.topTenants(question, signal) ?? [];
+  },
   membersList: ({ node }) => memberReports(node),
   membersAdd: ({ node }, { signal, ...request }) => node.members.add(request, { signal }),
   membersRemove: ({ node }, { node: id, ...wait }) => node.members.remove(id, wait),
@@ -154,7 +158,9 @@ function storeReports({ groups, watches }: AdminServices): StoreReport[] {
     const stats = groups.machine(group)?.store.stats;
     if (stats === undefined) continue;
     const { revision, compactRevision, keys, historyVersions, bytes } = stats;
-    reports.push({ group, revision, compactRevision, keys, historyVersions, bytes, watchers: watches.count(group) });
+    const report = { group, revision, compactRevision, keys, historyVersions, bytes, watchers: watches.count(group) };
+    const fileBytes = groups.calls?.fileUsage?.bytesOf(group);
+    reports.push(fileBytes === undefined ? report : { ...report, fileBytes });
   }
   return reports;
 }
@@ -172,6 +178,7 @@ async function vshardReports(
 ): Promise<VshardReport[]> {
   const requests = node.requestCounts();
   const sizes = Array.from({ length: VSHARD_COUNT }, () => ({ keys: 0, bytes: 0 }));
+  const files = new Map<number, { readonly fileBytes: number }>();
   for (const group of new Set(measured)) {
     const store = groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
@@ -183,8 +190,10 @@ async function vshardReports(
       await turn(runtime);
       signal.throwIfAborted();
     }
+    for (const [vshard, fileBytes] of (await groups.calls?.fileUsage?.bytesByVshard(group, signal)) ?? [])
+      files.set(vshard, { fileBytes });
   }
   return sizes
-    .map((size, vshard) => ({ vshard, requests: requests[vshard] ?? 0, ...size }))
+    .map((size, vshard) => ({ vshard, requests: requests[vshard] ?? 0, ...size, ...files.get(vshard) }))
     .filter((report) => report.requests > 0 || report.keys > 0);
 }

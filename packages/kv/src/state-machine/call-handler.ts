@@ -4,7 +4,7 @@ import { invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { MissedReplica } from '@flotilla/cluster/internal';
 import type { Command } from '@flotilla/protocol';
-import type { CallOperation, QueryOperation } from '@flotilla/protocol/internal';
+import type { CallOperation, QueryOperation, TopTenantReport, TopTenantsQuestion } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { KvStore } from '../store/kv-store.js';
@@ -147,6 +147,8 @@ export interface CallHandler {
   start(node: ClusterNode, runtime: Runtime): () => void;
   /** Undefined until the node belongs to a cluster. */
   report?(): MachinesReport | undefined;
+  /** Undefined unless the node keeps the files of tenants. */
+  readonly fileUsage?: FileUsage | undefined;
   /** Whether a query on this node waits for a change of its instance. */
   isFollowed?(): boolean;
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
@@ -172,6 +174,15 @@ export interface CallHandler {
    * them and is the answer; IncompatibleVersion and all other errors stop the group on this node.
    */
   apply(store: KvStore, logged: LoggedCall): Uint8Array;
+}
+
+/** What operators ask about the tenants of a node's replicas. */
+export interface FileUsage {
+  /** The size of the files of a group's tenants. */
+  bytesOf(group: number): number;
+  bytesByVshard(group: number, signal: AbortSignal): Promise<ReadonlyMap<number, number>>;
+  /** @throws {FlotillaError} Overloaded */
+  topTenants(question: TopTenantsQuestion, signal: AbortSignal): Promise<readonly TopTenantReport[]>;
 }
 
 export function noMachine(): FlotillaError<'InvalidArgument'> {

@@ -22,7 +22,7 @@ export class CallMeter {
   }
 
   record(key: string, order: Pick<RunOrder, 'kind' | 'requests'>, run: Pick<Run, 'outcomes' | 'calls'>): void {
-    const { database, node, runner, work } = this.#member;
+    const { database, node, runner, usage, work } = this.#member;
     let index = 0;
     for (const [place, outcomes] of run.outcomes.entries()) {
       const { calls, origin } = order.requests[place] as CallsOfRequest;
@@ -32,6 +32,7 @@ export class CallMeter {
         // The console and an erasure run functions of Flotilla itself.
         if (!runner.code[order.kind].includes(name)) continue;
         work().countRun(database, order.kind === 'queries' ? 'query' : ofCommand, ms, isReturned(outcome));
+        usage.countCall(database, key, ms);
         if (ms < SLOW_MS && sqlError === undefined) continue;
         const fields = { database, key: publicKeyOf(key) ?? '', function: name };
         if (ms >= SLOW_MS)

@@ -88,6 +88,11 @@ describe('examples', () => {
     expect(await run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.'], { cwd })).toBe('');
   });
 
+  test('those with SQL run on a real member, and not in memory', () => {
+    const inMemory = runnable.filter(({ code }) => code.includes('sqliteInMemory('));
+    expect(inMemory.map(({ page, line }) => `${page}:${line}`)).toEqual([]);
+  });
+
   for (const { page, line, file, output } of runnable) {
     test(`${page}:${line} runs and prints what the page shows`, async () => {
       expect(await run(process.execPath, [file], { cwd, env: environment() })).toEqual(output ?? expect.any(String));

@@ -99,6 +99,24 @@ describe('removing a node', () => {
     await expect(world.settle(a.node.members.remove(2))).rejects.toMatchObject({ name: 'FlotillaError' });
   });
 
+  test('the status names a removal that cannot end, and the removal ends when a node joins', async () => {
+    const world = newWorld();
+    const [a, b] = (await world.startCluster('a', 'b', 'c')) as Two;
+    await world.until(() => world.settled(3));
+    const spare = world.node('d');
+    await spare.start({ seeds: [a.address] });
+    await world.allReady(spare);
+    const removal = a.node.members.remove(b.node.nodeId);
+    await world.until(() => stateOf(a, b.node.nodeId) === 'draining');
+    spare.crash();
+    const blocked = () => world.leader(0)?.node.status().blockedRemovals ?? [];
+    await world.until(() => blocked().length > 0);
+    expect(blocked()).toMatchObject([{ node: b.node.nodeId }]);
+    await world.node('e').start({ seeds: [a.address] });
+    await world.settle(removal, 120_000);
+    expect(blocked()).toEqual([]);
+  });
+
   test('the last node cannot be removed', async () => {
     const world = newWorld();
     const [a] = (await world.startCluster('a')) as [ClusterWorldNode];

@@ -8,9 +8,9 @@ import { clusterCommand, commandGroup, type ConnectionOptions, givenTimeout } fr
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { ExitCode, NotFound } from '../errors/exit-code.js';
+import { withRemovalProgress } from '../moves/removal-progress.js';
 import { untilLeadersLeft } from '../moves/until-leaders-left.js';
 import { json, printResult } from '../output/print.js';
-import { withProgress } from '../output/progress.js';
 import { type Cell, printTable } from '../output/table.js';
 
 /** `flotilla members`: the cluster's nodes, and changes of them. */
@@ -235,17 +235,4 @@ export async function memberOf({ admin }: FlotillaClient, idOrName: string): Pro
     'node',
     `"${idOrName}" names ${found.length} nodes; give the id: ${found.map(({ id }) => id).join(' or ')}`,
   );
-}
-
-/** Shows progress as the number of groups in which the node no longer votes. */
-async function withRemovalProgress(
-  client: FlotillaClient,
-  title: string,
-  leaving: number,
-  work: Promise<void>,
-): Promise<void> {
-  await withProgress(title, work, async () => {
-    const member = (await client.admin.members.list()).find((one) => one.id === leaving);
-    return (member?.voterOf.length ?? 0) + (member?.learnerOf.length ?? 0);
-  });
 }

@@ -217,6 +217,7 @@ describe('the health names', () => {
     [{ stuckReplicas: [{ ...stuck, retryInMs: 5_000 }] }, ['healthy', 'move_failed']],
     [{ probations: [{ node: 3, reason: 'outages', endsInMs: 5_000 }] }, ['healthy', 'node_on_probation']],
     [{ movesPaused: true }, ['healthy', 'moves_paused']],
+    [{ blockedRemovals: [{ node: 3, reason: 'no space' }] }, ['healthy', 'removal_blocked']],
     [disk(9, 1), ['healthy', 'disk_low']],
     [disk(15, 85), ['healthy', 'disk_low']],
     [disk(15, 1), ['healthy']],

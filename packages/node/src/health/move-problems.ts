@@ -12,7 +12,7 @@ const PROBATIONS: Readonly<Record<string, string>> = {
 /** What keeps replicas from moving or catching up. Most of it is known only to the leader of group 0. */
 export function moveProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const leader = latestReport(reports.filter(({ probations }) => probations !== undefined));
-  const { stuckReplicas = [], probations = [] } = leader ?? {};
+  const { stuckReplicas = [], probations = [], blockedRemovals = [] } = leader ?? {};
   const paused = 'moves are paused: nothing is repaired, balanced or split until "flotilla rebalance resume"';
   return [
     ...stuckProblems(stuckReplicas, nameOf),
@@ -20,6 +20,7 @@ export function moveProblems(reports: readonly NodeReport[], nameOf: NameOf): re
       const text = PROBATIONS[reason] ?? `is on probation (${reason}) for another`;
       return problem('node_on_probation', `${nameOf(node)} ${text} ${timeText(endsInMs)}`, { nodes: [node] });
     }),
+    ...blockedRemovals.map(({ node, reason }) => problem('removal_blocked', reason, { nodes: [node] })),
     ...(latestReport(reports)?.movesPaused === true ? [problem('moves_paused', paused)] : []),
   ];
 }

@@ -30,6 +30,7 @@ export const SEVERITIES = {
   node_on_probation: 'warning',
   move_failed: 'warning',
   moves_paused: 'warning',
+  removal_blocked: 'warning',
   quota_low: 'warning',
   disk_low: 'warning',
   certificate: 'warning',

@@ -1,4 +1,5 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
+import { nodesInState } from '../topology/topology.js';
 import { substituteFor } from './departure-plan.js';
 import { candidateNodes, isOnItsWay, isSettled, newcomers, type ReplicaTrouble, works } from './group-progress.js';
 import { FILL, shareOf } from './memory-ledger.js';
@@ -99,7 +100,11 @@ export class NeededMoves {
       named !== undefined && (state === 'active' || state === 'joining') && !isGone(named) ? named : undefined;
     if (replacement !== undefined && !input.reachable.has(replacement)) return undefined;
     const to = substituteFor({ ...input, remove, replacement }, this.#rule, group);
-    return typeof to === 'number' && to !== 0 ? to : this.#substitute(group, remove);
+    if (typeof to === 'number' && to !== 0) return to;
+    // Below a replication factor of three, a cluster may shrink to fewer servers than group 0 would like to have.
+    const staying = nodesInState(input.topology, 'active', 'joining').filter(({ voter }) => voter);
+    const hasAll = staying.every(({ id }) => this.#rule.votersOf(group).includes(id) && works(input, group, id));
+    return hasAll && staying.length >= input.replicationFactor ? 0 : this.#substitute(group, remove);
   }
 
   /** The same for a target voter that will never serve. Undefined also if it serves. */

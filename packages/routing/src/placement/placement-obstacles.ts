@@ -1,4 +1,6 @@
-import { hasQuorum } from './group-progress.js';
+import { METADATA_GROUP } from '../routing-table/routing-table.js';
+import { nodesInState } from '../topology/topology.js';
+import { hasQuorum, newcomers } from './group-progress.js';
 import { FILL, shareOf, type Shortage, shortageText, useText } from './memory-ledger.js';
 import { PlacementRule } from './placement-rule.js';
 import type { ReplicaPlanInput } from './planned-move.js';
@@ -32,10 +34,42 @@ export function placementObstacles(input: ReplicaPlanInput): string[] {
     ...shortagesText('a replica is missing in', lacking),
     ...shortagesText('replicas share a failure domain in', crowded),
     ...away,
+    ...blockedRemovals(input).map(({ reason }) => reason),
     ...(rule.candidates.length > replicationFactor ? full : []).map(
       (node) => `node ${node} uses ${useText(rule.memory.atRest(node))}, and no other node can take its replicas`,
     ),
   ];
+}
+
+/** The removals that cannot end, with one sentence each. Call it when no move is planned or in flight. */
+export function blockedRemovals(input: ReplicaPlanInput): { readonly node: number; readonly reason: string }[] {
+  const rule = new PlacementRule(input);
+  return nodesInState(input.topology, 'draining').flatMap(({ id: node }) => {
+    const cause = removalObstacle(input, rule, node);
+    if (cause === undefined) return [];
+    return { node, reason: `the removal of node ${node} cannot end: ${cause}, or run "flotilla members keep ${node}"` };
+  });
+}
+
+/** What holds a draining node, and the cure; undefined if the node will leave by itself. */
+function removalObstacle(input: ReplicaPlanInput, rule: PlacementRule, node: number): string | undefined {
+  const { table, targets, reachable, replacements, leaderless, barred } = input;
+  const held = [...targets.values()].filter(({ group, voters }) => voters.includes(node) || rule.votes(group, node));
+  const stopped = held.flatMap(({ group }) => (hasQuorum(input, group) ? [] : group));
+  if (stopped.length > 0) return `there is no quorum in ${groupsText(stopped)}. Bring the voters back`;
+  const awaited = held.flatMap((target) =>
+    target.voters.includes(node) ? (replacements?.get(node) ?? []) : newcomers({ table }, target),
+  );
+  const away = awaited.find((id) => !reachable.has(id) && input.topology.nodes.get(id)?.state !== 'decommissioned');
+  if (away !== undefined) return `node ${away} is to take its replicas, and is unreachable. Start that node`;
+  // Group 0 waits for the data groups. An election, or the pause after a failed copy, ends by itself.
+  const waiting = held
+    .filter(({ group, voters }) => voters.includes(node) && (group !== METADATA_GROUP || held.length === 1))
+    .flatMap(({ group }) => (leaderless?.has(group) === true || barred?.has(group) === true ? [] : group));
+  if (waiting.length === 0) return undefined;
+  const [shortage] = waiting.flatMap((group) => rule.shortage(group, node) ?? []);
+  if (shortage !== undefined) return `${shortageText(shortage)}. Add a node or space`;
+  return `no reachable node can take its place in ${groupsText(waiting)}. Start or add a node`;
 }
 
 function brokenText(broken: readonly { readonly group: number; readonly held: readonly number[] }[]): string[] {
@@ -45,13 +79,9 @@ function brokenText(broken: readonly { readonly group: number; readonly held: re
   return [`node ${nodes} has a stopped or stuck replica of ${groups}: see its log for the cause`];
 }
 
-function repairShortage(
-  { dead, topology }: ReplicaPlanInput,
-  rule: PlacementRule,
-  group: number,
-): Shortage | undefined {
+function repairShortage({ dead }: ReplicaPlanInput, rule: PlacementRule, group: number): Shortage | undefined {
   const voters = rule.votersOf(group);
-  const lost = voters.find((voter) => dead.has(voter) || topology.nodes.get(voter)?.state === 'draining');
+  const lost = voters.find((voter) => dead.has(voter));
   return lost !== undefined || voters.length < rule.voterCount(group) ? rule.shortage(group, lost) : undefined;
 }
 

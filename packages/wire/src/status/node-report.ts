@@ -152,6 +152,8 @@ export interface NodeReport {
   readonly probations?:
     | readonly { readonly node: number; readonly reason: string; readonly endsInMs: number }[]
     | undefined;
+  /** Removals that cannot end, each with a sentence that says why. From group 0's leader. Since 0.10.0. */
+  readonly blockedRemovals?: readonly { readonly node: number; readonly reason: string }[] | undefined;
   /** Splits that have begun and not ended. Missing in reports of the first release. */
   readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
 }

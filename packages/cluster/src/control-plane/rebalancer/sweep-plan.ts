@@ -1,5 +1,6 @@
 import { METADATA_GROUP, placementObstacles, type PlannedMove, type ReplicaPlanInput } from '@flotilla/routing';
-import { nodesInState, type PlanScope, ReplicaPlan } from '@flotilla/routing/internal';
+import { blockedRemovals, nodesInState, type PlanScope, ReplicaPlan } from '@flotilla/routing/internal';
+import type { NodeReport } from '@flotilla/wire';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import { eachOf } from './each-of.js';
@@ -37,6 +38,7 @@ export interface SweepPlan {
   /** Why nothing moves, or why fewer replicas move; otherwise empty. */
   readonly remark: string;
   readonly placement: NonNullable<SweepReport['placement']>;
+  readonly blockedRemovals?: NodeReport['blockedRemovals'];
 }
 
 /** Makes the one plan from which all moves come: see `planReplicaMoves`. Busy replicas move last. Deterministic. */
@@ -84,7 +86,8 @@ function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, moving: 
   const due = away.filter((node) => leaving.has(node));
   if (due.length > 0) return plan('moving', `${eachOf(due)} is unreachable, and will soon be replaced`);
   const obstacles = placementObstacles(input);
-  if (obstacles.length > 0) return plan('blocked', obstacles.join('; '));
+  if (obstacles.length > 0)
+    return { ...plan('blocked', obstacles.join('; ')), blockedRemovals: blockedRemovals(input) };
   const splitting = splits.map(({ parent }) => parent);
   if (splitting.length > 0) return plan('moving', `the split of group ${splitting.join(', ')} has to end first`);
   const draining = nodesInState(topology, 'draining').map(({ id }) => id);

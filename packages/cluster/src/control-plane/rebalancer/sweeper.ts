@@ -122,6 +122,8 @@ export class Sweeper {
   #electingSinceMs: number | undefined;
   #awaitsTarget = false;
   #measuredAtMs = -Infinity;
+  /** As of the last plan. */
+  #blockedRemovals: NonNullable<NodeReport['blockedRemovals']> = [];
   /** Where the running sweep is. */
   #step: SweepStep = 'plan';
   #tail: Promise<unknown> = Promise.resolve();
@@ -140,7 +142,7 @@ export class Sweeper {
   }
 
   /** What is stuck, and which servers are not trusted. Empty unless this node leads group 0. */
-  troubles(): Pick<NodeReport, 'stuckReplicas' | 'probations'> {
+  troubles(): Pick<NodeReport, 'stuckReplicas' | 'probations' | 'blockedRemovals'> {
     const { runtime, metadata, presence, kickDelayMs } = this.#options;
     if (!metadata.acting) return {};
     const { state } = metadata;
@@ -156,6 +158,9 @@ export class Sweeper {
           probation(node, 'failed-replicas', endMs - nowMs),
         ),
       ].filter(({ node }) => state.topology.nodes.get(node)?.state !== 'decommissioned'),
+      blockedRemovals: this.#blockedRemovals.filter(
+        ({ node }) => state.epoch === this.#epoch && state.topology.nodes.get(node)?.state === 'draining',
+      ),
     };
   }
 
@@ -218,7 +223,8 @@ export class Sweeper {
     const pressure = backPressureOf(answers, settings);
     if (pressure !== undefined) this.metrics.backPressureSweeps += 1;
     if (pressure?.movingMax === 0) return this.#report('skipped', pressure.remark);
-    const { moves, remark, placement } = planSweep(findings, settings, scope);
+    const { moves, remark, placement, blockedRemovals = [] } = planSweep(findings, settings, scope);
+    this.#blockedRemovals = blockedRemovals;
     if (moves.length === 0) {
       if (scope === 'memory')
         return this.#report('skipped', `group ${[...findings.leaderless].join(', ')} is electing a leader`);
@@ -322,6 +328,7 @@ export class Sweeper {
     this.#requests.clear();
     this.#troubles.clear();
     this.#replicas.clear();
+    this.#blockedRemovals = [];
     this.#electingSinceMs = undefined;
     this.#coolingUntilMs.clear();
     this.#sizes.clear();

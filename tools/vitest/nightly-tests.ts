@@ -12,6 +12,8 @@ export const NIGHTLY_TESTS: readonly string[] = [
   'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
   // The single database. CI keeps its fast tests and packages/flotilla/e2e/sqlite.test.ts.
   'packages/sqlite/test/{beside-plain-sqlite,healing,members}.slow.test.ts',
+  // CI keeps streamed-snapshots and the members on small disks of tenant-room.
+  'packages/flotilla/e2e/full-disks.test.ts',
   // CI keeps the nemesis of tenants.
   'tools/proof/process-nemesis/e2e/{http,nemesis}.test.ts',
   // CI keeps simulate, the subjects of tenants and deploys, and its step `simulator`.

@@ -21,6 +21,11 @@ export const commands = {
   spin: (db) => db.exec(`CREATE VIEW v AS ${counting(1e18)} SELECT count(*) FROM n; SELECT * FROM v`),
   fill: (db, count) => db.exec(`${counting(count)} INSERT INTO calls (name) SELECT hex(randomblob(16)) FROM n`),
   grow: (db, bytes) => db.prepare('INSERT INTO calls (chance) VALUES (randomblob(?))').run(bytes).changes,
+  /** Needs no further space. Returns how often it was called. */
+  rewrite: (db, bytes) =>
+    db
+      .prepare('UPDATE calls SET chance = randomblob(?), name = ifnull(name, 0) + 1 WHERE number = 1 RETURNING name')
+      .get(bytes).name,
   /** It could fail halfway, so SQLite keeps the former pages in a temporary file. */
   renew: (db) => db.prepare('UPDATE calls SET name = lower(name), chance = randomblob(300)').run().changes,
 };

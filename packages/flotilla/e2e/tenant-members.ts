@@ -29,6 +29,7 @@ interface Code {
     refuseSoon(db: never, reason: string): string;
     fill(db: never, count: number): void;
     grow(db: never, bytes: number): number;
+    rewrite(db: never, bytes: number): number;
     spin(db: never): void;
     renew(db: never): number;
   };

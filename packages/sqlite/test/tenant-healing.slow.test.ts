@@ -115,7 +115,7 @@ test('a member that returns gets only the tenants that have changed, and none of
   const note = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket);
   subscribe('net.server.socket', note);
   onTestFinished(() => void unsubscribe('net.server.socket', note));
-  const spaceChecks = vi.spyOn(TransferRoom.prototype, 'check');
+  const spaceChecks = vi.spyOn(TransferRoom.prototype, 'claim');
   await start(2);
   await until('it has caught up', () => ['idle', 'new', ...changed].every((key) => areEqual(filesOf(key))));
   await until('it has no removed tenant', () => filesOf('removed').length === 0);
@@ -123,7 +123,7 @@ test('a member that returns gets only the tenants that have changed, and none of
   const bytes = sockets.reduce((sum, { bytesRead, bytesWritten }) => sum + bytesRead + bytesWritten, 0);
   expect([bytes > 10_000, bytes < 200_000]).toEqual([true, true]);
   // It has made sure of the space for the files, and not only for the packed snapshot.
-  const [, spaceBytes] = spaceChecks.mock.calls[0]!;
+  const spaceBytes = spaceChecks.mock.calls[0]![3];
   expect([spaceBytes > 640 * 1_024, spaceBytes < 2 ** 20]).toEqual([true, true]);
 });
 

@@ -179,3 +179,10 @@ test('a small command does not get the refusal of a large one in its batch', asy
   const outcomes = await Promise.all(all.map((sql) => tenant.run(sql).catch(({ code }) => code)));
   expect(outcomes).toEqual([undefined, undefined, 'QuotaExceeded']);
 });
+
+test('a command that meets a full disk says that the disk is the cause', async (context) => {
+  const { member, path } = await onSmallDisk(context);
+  await member.of('a').fill(1);
+  leaveFree({ path: `${path}/disk` }, 2);
+  await expect(member.of('a').fill(20)).rejects.toMatchObject({ code: 'QuotaExceeded', details: { quota: 'disk' } });
+});

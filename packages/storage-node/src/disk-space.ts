@@ -1,5 +1,5 @@
 // An old Deno lacks `statfs`, and a named import would fail before `requireSupportedDeno` can say why.
-import fs from 'node:fs/promises';
+import fs from 'node:fs';
 import { mayCallStatfs } from './statfs-permission.js';
 
 /** The space of a file system. */
@@ -19,7 +19,16 @@ interface BlockCounts {
 
 /** The space of a folder's file system. Undefined if Deno lacks the permission. Rejects as `statfs` does. */
 export async function diskSpaceOf(folder: string): Promise<DiskSpace | undefined> {
-  return mayCallStatfs() ? inBytes(await fs.statfs(folder)) : undefined;
+  return mayCallStatfs() ? inBytes(await fs.promises.statfs(folder)) : undefined;
+}
+
+/** Like `diskSpaceOf`, for code that cannot wait. Undefined also if the call fails. */
+export function diskSpaceNow(folder: string): DiskSpace | undefined {
+  try {
+    return mayCallStatfs() ? inBytes(fs.statfsSync(folder)) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Blocks are counted in `frsize`. `bsize` is the best size of a transfer, which can be hundreds of times larger. */

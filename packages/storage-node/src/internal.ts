@@ -2,7 +2,7 @@
 export { makeFolders } from './make-folders.js';
 export { codeOf, storageError } from './node-error.js';
 export { openFile } from './open-file.js';
-export { diskSpaceOf } from './disk-space.js';
+export { diskSpaceNow, diskSpaceOf } from './disk-space.js';
 export { nodeDisk, onDisk, openToRead, openToWrite, removeFile } from './node-tenant-disk.js';
 export { readPemFile, readTextFile } from './read-text.js';
 export { SyncThreads } from './sync-threads.js';

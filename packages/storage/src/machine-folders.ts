@@ -28,6 +28,8 @@ export interface MachineFolders {
 /** The space that the machines on a disk take, and the space that is left. */
 export interface DiskUsage {
   readonly freeBytes: number;
+  /** Free space besides `freeBytes`. No move is planned into it, but a snapshot may use it for a while. */
+  readonly reservedBytes?: number;
   /** The size of each group's folder. */
   readonly groupBytes: ReadonlyMap<number, number>;
 }

@@ -79,7 +79,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
   const slow = served.flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
   const shownRelease = served.find(({ deploys }) => deploys.state.kind !== 'accepted') ?? served[0];
   const waitsFor = served.map((each) => first.obstacleFor(each.member.database)).find((each) => each !== undefined);
-  const largeGroups = largeGroupsAmong(led);
+  const [largeGroups, { tightGroup }] = [largeGroupsAmong(led), space];
   return {
     count: total((directory, name) => directory.countBelow(name, Infinity)),
     bytes: total((directory, name) => directory.pagesOf(name) * PAGE_BYTES),
@@ -90,6 +90,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     damagedCount: damaged.length,
     damaged: reasons(damaged.map(([key, { message }]) => ({ key, message }))),
     isDiskLow: space.isLow,
+    ...(tightGroup && { tightGroup }),
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: publicKeyOf(key), name, forMs: Math.round(now - since) })),
     ...(served.some(({ deploys }) => setsTimers(deploys.own)) && { setsTimers: true }),

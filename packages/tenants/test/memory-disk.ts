@@ -6,6 +6,9 @@ export function memoryDisk(): TenantDisk & { readonly files: Map<string, Uint8Ar
   const below = (folder: string): string[] =>
     [...files.keys()].filter((path) => path === folder || path.startsWith(`${folder}/`));
   const handleOf = (path: string): DiskFile => {
+    // An open file can still be read after it was removed.
+    let last = files.get(path)!;
+    const content = (): Uint8Array => (last = files.get(path) ?? last);
     const resize = (size: number): void => {
       const bytes = new Uint8Array(size);
       bytes.set(files.get(path)!.subarray(0, size));
@@ -13,10 +16,10 @@ export function memoryDisk(): TenantDisk & { readonly files: Map<string, Uint8Ar
     };
     return {
       get size() {
-        return files.get(path)!.length;
+        return content().length;
       },
       read(position, target) {
-        const part = files.get(path)!.subarray(position, position + target.length);
+        const part = content().subarray(position, position + target.length);
         target.set(part);
         return part.length;
       },

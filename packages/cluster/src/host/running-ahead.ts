@@ -2,7 +2,7 @@
  * What a machine on disk declares if its files may be ahead of its checkpoint. Applying the log from the checkpoint
  * must then make them right again, whatever part of the later commands they hold.
  *
- * Commands go on during its checkpoints. Its `snapshot` is called in the same step as `pinCheckpoint`.
+ * Commands go on during its checkpoints, and checkpoints go on while its snapshots are read.
  */
 export interface RunningAhead {
   /** Pins the state as of the last command. Returns the function that stores it, as `checkpoint` would. */

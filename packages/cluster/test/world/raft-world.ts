@@ -1,4 +1,5 @@
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
+import type { MachineFolders } from '@flotilla/storage';
 import { InProcessNode } from '../../../testing/src/in-process-cluster.js';
 import { VirtualCluster } from '../../../testing/test/test-cluster.js';
 import type { GroupObserver } from '../../src/host/group/group-observer.js';
@@ -21,6 +22,8 @@ export interface RaftWorldOptions {
   readonly timing?: Partial<GroupTiming>;
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly promotion?: LearnerPromotion;
+  readonly machine?: () => RecordingMachine;
+  readonly machineFolders?: (node: number) => MachineFolders;
   readonly keepsVotes?: boolean;
   readonly observer?: (node: number) => GroupObserver;
   /** Tracks the liveness of hosts, so that idle groups quiesce. */
@@ -70,7 +73,7 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
       nodeId: this.id,
       runtime: this.runtime,
       stateMachine: (group) => {
-        const machine = new RecordingMachine();
+        const machine = options.machine?.() ?? new RecordingMachine();
         this.machines.set(group, machine);
         return machine;
       },
@@ -89,6 +92,7 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
       groups: this.groups,
       log: this.log,
       snapshots: this.snapshots,
+      machineFolders: options.machineFolders?.(this.id),
       peers,
       runtime: this.runtime,
       onFailed: (error) => this.failures.push(error),

@@ -137,6 +137,8 @@ export interface TenantsReport {
   readonly waitsFor?: string;
   /** Whether its disk has no space for tenants to grow. */
   readonly isDiskLow: boolean;
+  /** From release 0.10: its largest group, if its disk has little or no space to receive that again. */
+  readonly tightGroup?: { readonly group: number; readonly neededBytes: number; readonly freeBytes: number };
   /** The tenants whose SQL has been running for more than ten seconds. */
   readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];
 }

@@ -225,6 +225,14 @@ describe('the health names', () => {
     expect(verdict({ changes: { 1: () => ({ probations: [], ...fields }) } })).toEqual(expected);
   });
 
+  test('the node and the group for which a snapshot has found no space, or soon would not', () => {
+    const tenants = { damaged: [], failed: [], slow: [], tightGroup: { group: 1, neededBytes: 9, freeBytes: 10 } };
+    for (const change of [inGroup1({ spaceShortage: 'no space' }), () => ({ machines: { tenants } })])
+      expect(clusterHealth(answersOf({ changes: { 3: change } })).problems).toMatchObject([
+        { kind: 'disk_low', nodes: [3], groups: [1] },
+      ]);
+  });
+
   test('since when a replica is stuck, and its last error', () => {
     const changes = { 1: () => ({ probations: [], stuckReplicas: [stuck] }) };
     expect(messages({ changes })).toEqual([expect.stringMatching(/group 1 .*n3 .*70 s.*the disk is full/)]);

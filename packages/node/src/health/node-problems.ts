@@ -135,8 +135,9 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
     add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);
   if (use !== undefined && state === 'low')
     add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
-  const lowDisk = lowDiskText(report);
-  if (lowDisk !== undefined) add('disk_low', lowDisk);
+  const [lowDisk, transfers] = [lowDiskText(report), spaceForTransfers(report)];
+  if (lowDisk !== undefined || transfers !== undefined)
+    add('disk_low', [lowDisk ?? [], transfers?.text ?? []].flat().join('; '), transfers?.groups);
   const certificate = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
   const { expiresInSeconds: seconds = Infinity, notBefore = '', notAfter = '', spiffeId } = certificate;
   // An SVID lasts about an hour, and is renewed by itself.
@@ -158,6 +159,21 @@ function lowDiskText({ diskBytes = 0, disk, machines }: NodeReport): string | un
   const percent = Math.floor((100 * freeBytes) / sizeBytes);
   const left = `${Math.floor(freeBytes / 2 ** 20)} MiB (${percent} %) of its disk are left`;
   return takesNoReplicas ? `${left}, so it has no space for repairs` : left;
+}
+
+/** The groups whose snapshots have found no space on a node, or else one whose snapshot soon would not. */
+function spaceForTransfers({ groups, machines }: NodeReport): { text: string; groups: number[] } | undefined {
+  const refused = groups.filter(({ spaceShortage }) => typeof spaceShortage === 'string');
+  if (refused[0] !== undefined) {
+    const ids = refused.map(({ group }) => group);
+    const text = `the transfer of ${groupList(ids)} waits for a larger disk: ${refused[0].spaceShortage}`;
+    return { text, groups: ids };
+  }
+  const tight = (machines as MachinesReport | undefined)?.tenants?.tightGroup;
+  if (tight === undefined) return undefined;
+  const [needed, free] = [tight.neededBytes, tight.freeBytes].map((bytes) => Math.round(bytes / 2 ** 20));
+  const text = `if it falls behind in group ${tight.group}, it needs up to ${needed} MiB to catch up, and ${free} MiB are free`;
+  return { text, groups: [tight.group] };
 }
 
 function timeLeft(seconds: number): string {

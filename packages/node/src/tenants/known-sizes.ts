@@ -9,7 +9,8 @@ export function withKnownSizes(storage: NodeStorage, files: Pick<MemberFiles, 'k
   const usage: typeof folders.usage = async (known) => {
     if (files.kept === undefined) return await folders.usage?.(known);
     const measured = await folders.usage?.(files.kept.diskBytesOf);
-    return measured && { ...measured, freeBytes: Math.max(0, measured.freeBytes - RESERVE_BYTES) };
+    const reservedBytes = Math.min(RESERVE_BYTES, measured?.freeBytes ?? 0);
+    return measured && { ...measured, freeBytes: measured.freeBytes - reservedBytes, reservedBytes };
   };
   return { ...storage, machineFolders: { ...folders, usage } };
 }

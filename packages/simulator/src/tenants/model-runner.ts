@@ -12,6 +12,7 @@ import {
   PageChecksums,
   type Run,
   type RunOrder,
+  SMALL_PAGES_MAX,
   type TenantCode,
   type TenantRunner,
 } from '@flotilla/tenants/internal';
@@ -114,6 +115,8 @@ export function idsIn(file: Uint8Array): number[] {
 function written(old: Uint8Array, { id, pages, changedPages }: ModelWrite): Uint8Array<ArrayBuffer> {
   const prng = new Prng(id);
   const file = new Uint8Array(pages * PAGE_BYTES);
+  // A snapshot leaves out zeros, and would read the whole of a large file in one step.
+  if (pages > SMALL_PAGES_MAX) file.fill(1, PAGE_BYTES);
   file.set(old.subarray(0, file.length));
   new Uint16Array(file.buffer)[idsIn(old).length] = id;
   const others = prng.shuffled(Array.from({ length: pages - 1 }, (_, at) => at + 1)).slice(0, changedPages);

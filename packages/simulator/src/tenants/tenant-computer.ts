@@ -36,7 +36,7 @@ export class TenantComputer {
   /** Undefined while it is down. */
   process: Process | undefined;
   readonly #shared: TenantWorld;
-  /** For the log and the snapshots. Their calls take time, so that files change while a snapshot reads them. */
+  /** For the log and the snapshots. Their calls take time, so that files change while a snapshot is sent. */
   readonly #storage: SimulatedDisk;
   #files = new FolderNode();
 

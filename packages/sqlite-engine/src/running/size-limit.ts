@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { noSpace, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
+import { diskSpaceNow } from '@flotilla/storage-node/internal';
+import { noSpace, PAGE_BYTES, RESERVE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
 import { resultCodeOf } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
 
@@ -8,6 +9,11 @@ export const SQLITE_FULL = 13;
 /** Whether a connection has failed at its `max_page_count`, or because the disk has no space for its WAL. */
 export function isFull(failure: FlotillaError): boolean {
   return resultCodeOf(failure.cause) === SQLITE_FULL;
+}
+
+/** SQLite gives one error for a full disk and for its own limits, and the last measurement may be a second old. */
+export function isDiskFull(folder: string): boolean {
+  return (diskSpaceNow(folder)?.freeBytes ?? Infinity) < RESERVE_BYTES;
 }
 
 /** The size at which SQLite itself ends a statement. Rebuilding a table needs space for a second one. */

@@ -6,6 +6,7 @@ import { decodeValue, failureOutcome, returned, thrownBy } from '@flotilla/machi
 import type { Call } from '@flotilla/protocol/internal';
 import {
   HAS_FULL_TEXT,
+  noSpace,
   PAGE_BYTES,
   publicKeyOf,
   PURGE_FULL_TEXT,
@@ -148,6 +149,8 @@ function targetOf(connection: PlainConnection, checkMayGoOn: () => void): RunTar
 
 /** The outcome of a call for which SQLite has found its database or a disk full. */
 export function outcomeWhenFull(kind: RunOrder['kind'], { pages, quota }: SizeLimit, caller?: string): Uint8Array {
+  if (kind === 'commands' && quota === 'disk')
+    return failureOutcome(noSpace(quota, 2 * pages * PAGE_BYTES, pages * PAGE_BYTES), caller);
   const details = {
     quota: kind === 'queries' ? 'disk' : quota,
     used: 2 * pages * PAGE_BYTES,
@@ -156,6 +159,6 @@ export function outcomeWhenFull(kind: RunOrder['kind'], { pages, quota }: SizeLi
   const message =
     kind === 'queries'
       ? 'the temporary files of the query would fill the disk of its member'
-      : "the command would make the tenant far larger than tenantBytesMax, fill its leader's disk, or exhaust an AUTOINCREMENT; nothing was changed";
+      : "the command would make the tenant far larger than tenantBytesMax, take over a third of the free space on its leader's disk, or exhaust an AUTOINCREMENT; nothing was changed";
   return failureOutcome(new FlotillaError('QuotaExceeded', { message, details }), caller);
 }

@@ -1,5 +1,6 @@
 import { flag, list, nothing, optional, struct, varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
 import { CHUNK_LIMITS } from '../format/change-encoder.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { leads, type TenantMember } from '../tenant-member.js';
@@ -37,6 +38,10 @@ const ASK_MS = 1_000;
 export const RESERVE_BYTES: number = 128 * 1_048_576;
 /** With less than this, something else has filled a disk. */
 const EXHAUSTED_BYTES = 8 * 1_048_576;
+/** What a transfer leaves for the log: two segments. */
+const LOG_SPACE_BYTES = 32 * 1_048_576;
+/** The status warns while there is still this many times the space that a transfer needs. */
+const WARNING_MARGIN = 1.25;
 /** A member that writes nothing asks the others this rarely (ms). */
 const IDLE_MS = 30_000;
 
@@ -87,6 +92,19 @@ export class FreeSpace {
   /** Whether only the reserve is left on this member's own disk. */
   get isLow(): boolean {
     return this.#ownFreeBytes < RESERVE_BYTES;
+  }
+
+  /**
+   * The largest group of this member, if a snapshot of all its tenants would soon not fit beside them. A receiver holds
+   * them twice more: as the snapshot, and as the files that it restores.
+   */
+  get tightGroup(): TenantsReport['tightGroup'] {
+    const [largest] = this.#member.replicas.all().toSorted((a, b) => b.directory.pages - a.directory.pages);
+    if (largest === undefined || this.#member.node.groupStatus(largest.group).members.length < 2) return undefined;
+    const twiceBytes = 2 * largest.directory.pages * PAGE_BYTES;
+    const neededBytes = twiceBytes + Math.min(twiceBytes, LOG_SPACE_BYTES);
+    const freeBytes = this.#ownFreeBytes;
+    return WARNING_MARGIN * neededBytes > freeBytes ? { group: largest.group, neededBytes, freeBytes } : undefined;
   }
 
   /** Whether this member's own disk is full. */

@@ -36,3 +36,17 @@ test('the checkpoint after a partial snapshot syncs the kept files that have cha
   await receiver.machine.checkpoint(new Uint8Array(0));
   expect(sync.mock.calls[0]![0]).toContain(receiver.machine.replica!.files.pathsOf('kept').file);
 });
+
+test('a snapshot has the large changes of its start, although a checkpoint removes their files while it is read', async () => {
+  const [sender, receiver] = [await replicaWith({ a: 1 }), await replicaWith({})];
+  const { large } = sender.machine.replica!;
+  large.stage('a', 2, 0, Uint8Array.of(1, 2, 3));
+  const snapshot = sender.snapshotSince(0);
+  large.end('a');
+  await sender.machine.checkpoint(new Uint8Array(0));
+  expect(sender.disk.list(large.folder)).toEqual([]);
+  await receiver.machine.restore(snapshot.read());
+  const received = receiver.machine.replica!.large;
+  received.commit('a', 2, 1, 0);
+  expect(received.takeChunk('a')!.changes).toEqual(Uint8Array.of(1, 2, 3));
+});

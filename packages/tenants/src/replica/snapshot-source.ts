@@ -1,6 +1,6 @@
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import type { KvStateMachine, StoreContents } from '@flotilla/kv';
-import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
 import { readPages } from '../files/read-pages.js';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { LargeChange } from '../format/large-change.js';
@@ -32,6 +32,8 @@ export function pinSnapshot(
 ): PinnedSnapshot {
   const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
   const [contents, { databases }] = [store.pinContents(), directory];
+  // A checkpoint removes the file of a change that has ended. An open file can still be read.
+  const staged = largeChanges.map((change) => files.disk.open(large.pathOf(change)));
   function* frames(): Generator<SnapshotFrame, void, undefined> {
     if (base > 0) yield { kind: 'partial' };
     yield* framesOfDatabases(databases);
@@ -40,7 +42,7 @@ export function pinSnapshot(
     for (const database of databases)
       for (const { key, revision } of tenantsIn(contents, recordsPrefixOf(database)))
         if (revision > base || changing.has(key)) yield* framesOfTenant(files, key, zeroRuns ? 'packedPiece' : 'piece');
-    for (const change of largeChanges) yield* framesOfChange(files.disk, large.pathOf(change), change);
+    for (const [at, change] of largeChanges.entries()) yield* framesOfChange(staged[at], change);
     yield { kind: 'end', largeChanges };
   }
   return {
@@ -49,6 +51,7 @@ export function pinSnapshot(
       yield* ofStore.read();
     },
     release() {
+      for (const file of staged) file?.[Symbol.dispose]();
       store.unpin(contents.pin);
       ofStore.release();
     },
@@ -94,11 +97,9 @@ function* framesOfTenant(
 }
 
 function* framesOfChange(
-  disk: TenantDisk,
-  path: string,
+  file: DiskFile | undefined,
   { version, ends, progress }: LargeChange,
 ): Generator<SnapshotFrame, void, undefined> {
-  using file = disk.open(path);
   for (let chunk = progress?.done ?? 0; chunk < ends.length; chunk++) {
     const [offset = 0, end = 0] = [ends[chunk - 1], ends[chunk]];
     yield { kind: 'staged', version, offset, bytes: readOrZeros(file, offset, new Uint8Array(end - offset)) };

@@ -128,6 +128,8 @@ export const FeatureLevel = {
   restoredTimers: 10,
   /** The release of a database comes with a digest of its code. The level of the member that asks for it counts. */
   codeDigests: 10,
+  /** A snapshot of a group with files is sent while it is read, and ends with a mark. Its receiver's level counts. */
+  streamedSnapshots: 10,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -41,6 +41,13 @@ describe('a snapshot’s stream', () => {
     );
   });
 
+  test('the header of a streamed snapshot ends with the size of its files and its id', () => {
+    const [stored] = fc.sample(header, 1);
+    const bytes = encodeSnapshotStreamHeader({ ...stored!, restoredBytes: 5, streamedId: 300 });
+    expect([...bytes]).toEqual([...encodeSnapshotStreamHeader(stored!), 5, 0xac, 0x02]);
+    expect(decodeSnapshotStreamHeader(bytes).streamedId).toBe(300);
+  });
+
   test('the answer to a snapshot stream round-trips', () => {
     fc.assert(
       fc.property(answer, (each) => {

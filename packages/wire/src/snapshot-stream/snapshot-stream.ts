@@ -22,6 +22,11 @@ export interface SnapshotStreamHeader {
   readonly offset: number;
   /** From cluster level 9: the size of the files that restoring it writes, which may be far larger than `size`. */
   readonly restoredBytes?: number | undefined;
+  /**
+   * From level 10, and only with `restoredBytes`: the id of a snapshot that is sent while it is read. `size` then equals
+   * `offset`, `checksum` is 0, and a mark with the checksum follows the content.
+   */
+  readonly streamedId?: number | undefined;
 }
 
 /**
@@ -63,6 +68,7 @@ const HEADER = firstVersion(
       offset: varint,
       message: SNAP_MESSAGE,
       restoredBytes: trailing(varint),
+      streamedId: trailing(varint),
     }),
     ({ offset, size }) => (offset > size ? `offset ${offset} is beyond the size of ${size} bytes` : undefined),
   ),

@@ -27,6 +27,8 @@ export interface GroupReport {
   readonly catchingUp?: boolean | undefined;
   /** The voters that are behind. Only a leader reports them, from 0.5.0 on. */
   readonly trailing?: readonly TrailingVoterReport[] | undefined;
+  /** Why a snapshot of the group has found no space on this node's disk. From 0.10.0 on. */
+  readonly spaceShortage?: string | undefined;
 }
 
 /** A voter that still lacks an entry that was committed two election timeouts ago, as its leader sees it. */

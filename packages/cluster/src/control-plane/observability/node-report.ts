@@ -58,11 +58,13 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     replaceDeadAfterMs: config.rebalanceIntervalMs === 0 ? 0 : config.replaceDeadAfterMs,
     groups: groups.map((status) => {
       const trailing = member?.control.trailing.of(status.group);
+      const shortage = member?.data.snapshotSizesOf(status.group).shortage;
       return {
         ...groupReport(status),
         readsTotal: reads.get(status.group) ?? 0,
         catchingUp: member?.control.catchUp.isPending(status.group) ?? true,
         ...(trailing === undefined ? {} : { trailing }),
+        ...(shortage === undefined ? {} : { spaceShortage: shortage }),
       };
     }),
     peers: peerReports(node),

@@ -155,7 +155,7 @@ const STOPPED_REPLICA = struct<StoppedReplica>({
 });
 
 const HEALTH = struct<Health>({
-  disk: optional(struct<DiskUsage>({ freeBytes: varint, groupBytes: mapOf(varint, varint) })),
+  disk: optional(struct<Omit<DiskUsage, 'reservedBytes'>>({ freeBytes: varint, groupBytes: mapOf(varint, varint) })),
   stopped: withDefault(list(STOPPED_REPLICA), []),
   writeMs: optional(ROUNDED_UP),
   freezes: withDefault(varint, 0),

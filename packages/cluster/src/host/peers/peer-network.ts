@@ -18,6 +18,8 @@ export interface PeerNetwork {
   sendNow?(node: number, frame: Uint8Array, priority?: FramePriority): boolean;
   /** The measurements of the node's connection; undefined without one. */
   flowOf(node: number): ConnectionFlow | undefined;
+  /** The cluster level that a connected node understands. Optional. */
+  understoodLevelOf?(node: number): number | undefined;
   /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
   openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
   /** The disk failed: break all connections at once, so that leadership moves. */

@@ -1,4 +1,5 @@
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { PinnedSnapshot } from '../state-machine.js';
 
 /**
  * The share of the event loop that background work gets while the node serves requests. It is small, because the
@@ -57,6 +58,22 @@ export class BackgroundPace {
     this.#restsUntilMs = Math.max(this.#restsUntilMs, nowMs - stepMs) + stepMs / SHARE;
     return this.#restsUntilMs - nowMs;
   }
+}
+
+/** The same snapshot, for which the making of each piece is one step. */
+export function paced(pinned: PinnedSnapshot, pace: BackgroundPace): PinnedSnapshot {
+  return {
+    async *read() {
+      let endStep = pace.begin();
+      for await (const piece of pinned.read()) {
+        const rest = endStep();
+        yield piece;
+        await rest;
+        endStep = pace.begin();
+      }
+    },
+    release: () => pinned.release(),
+  };
 }
 
 /** The time that a reader should need for one slice, in ms. */

@@ -1,6 +1,6 @@
 import { concat } from '@flotilla/bytes';
 import { describe, expect, test } from 'vitest';
-import { chunkHeader, readChunks } from './chunk-framing.js';
+import { chunkHeader, endMark, readChunks } from './chunk-framing.js';
 import fc from 'fast-check';
 
 function framed(chunks: readonly Uint8Array[]): Uint8Array {
@@ -22,6 +22,14 @@ async function collect(pieces: AsyncIterable<Uint8Array>, max = 1_000): Promise<
 }
 
 describe('chunks of a snapshot’s stream', () => {
+  test('may end with a mark only if the snapshot is streamed', async () => {
+    const bytes = concat([framed([Uint8Array.of(1)]), endMark(7)]);
+    const seen: unknown[] = [];
+    for await (const chunk of readChunks(cut(bytes, [3]), 10, (checksum) => seen.push(checksum))) seen.push([...chunk]);
+    expect(seen).toEqual([[1], 7]);
+    await expect(collect(cut(bytes, [3]))).rejects.toMatchObject({ code: 'MalformedFrame' });
+  });
+
   test('are read back unchanged, however the stream is cut', async () => {
     await fc.assert(
       fc.asyncProperty(

@@ -14,16 +14,25 @@ export function chunkHeader(chunk: Uint8Array): Uint8Array {
   return header;
 }
 
+/** Ends the content of a streamed snapshot: the header of an empty chunk, with the CRC32C of the whole content. */
+export function endMark(checksum: number): Uint8Array {
+  const mark = new Uint8Array(CHUNK_HEADER_BYTES);
+  new DataView(mark.buffer).setUint32(4, checksum, true);
+  return mark;
+}
+
 /**
  * Reads the framed chunks of a stream, and verifies each. A chunk is valid until the next one is requested: a new array
  * for each would cause a full garbage collection every 64 MiB.
  *
+ * @param ended Given for a streamed snapshot. It gets the checksum of the end mark, after which nothing is read
  * @throws MalformedFrame for a chunk that is longer than `chunkBytesMax`, empty, damaged, or cut short by the stream's
  * end.
  */
 export async function* readChunks(
   pieces: AsyncIterable<Uint8Array>,
   chunkBytesMax: number,
+  ended?: (checksum: number) => void,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const held = new ByteWriter(CHUNK_HEADER_BYTES);
   let header: { readonly length: number; readonly checksum: number } | undefined;
@@ -35,7 +44,10 @@ export async function* readChunks(
       at += part.length;
       if (held.length < wanted) break;
       if (header === undefined) {
-        header = readHeader(held.view(), chunkBytesMax);
+        header = readHeader(held.view());
+        if (header.length === 0 && ended !== undefined) return ended(header.checksum);
+        if (header.length === 0 || header.length > chunkBytesMax)
+          throw malformed(`a chunk of ${header.length} bytes, where 1 to ${chunkBytesMax} are allowed`);
       } else {
         if (bulkCrc32c(held.view()) !== header.checksum) throw malformed('a chunk does not match its checksum');
         yield held.view();
@@ -47,13 +59,9 @@ export async function* readChunks(
   if (held.length > 0 || header !== undefined) throw malformed('the stream ends within a chunk');
 }
 
-function readHeader(bytes: Uint8Array, chunkBytesMax: number): { readonly length: number; readonly checksum: number } {
+function readHeader(bytes: Uint8Array): { readonly length: number; readonly checksum: number } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const length = view.getUint32(0, true);
-  if (length === 0 || length > chunkBytesMax) {
-    throw malformed(`a chunk of ${length} bytes, where 1 to ${chunkBytesMax} are allowed`);
-  }
-  return { length, checksum: view.getUint32(4, true) };
+  return { length: view.getUint32(0, true), checksum: view.getUint32(4, true) };
 }
 
 function malformed(reason: string): FlotillaError<'MalformedFrame'> {

@@ -7,13 +7,15 @@ import { abortable } from '../async/waits.js';
 import type { GroupDriver } from '../group-set/group-set.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { Group } from '../group/group.js';
-import { isOnDisk } from '../group/machine-checks.js';
+import { isOnDisk, pinChecked } from '../group/machine-checks.js';
 import type { AppendQueue } from '../log/append-queue.js';
 import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
-import { BackgroundPace, timeSlices } from './background-pace.js';
+import { appliedMark } from './applied-mark.js';
+import { BackgroundPace, paced, timeSlices } from './background-pace.js';
 import { restoreInAttempts, restoreMachine } from './restore-machine.js';
 import type { SnapshotOptions } from './snapshot-options.js';
+import { StreamedSnapshot } from './streamed-snapshot.js';
 
 /** The parts of a node that its snapshots work with. */
 export interface SnapshotContext {
@@ -138,6 +140,21 @@ export class SnapshotFiles {
     const stored = await writer.commit();
     if (isWanted()) this.newest.set(group, stored);
     return stored;
+  }
+
+  /**
+   * Pins the state of a machine that may run ahead, for one peer. Nothing is written.
+   *
+   * @param base That of the peer. See `PartialSnapshots`
+   */
+  stream(group: Group, base: number): StreamedSnapshot {
+    const refusal = group.refusal();
+    if (refusal !== undefined) throw refusal;
+    const partial = group.machine.runningAhead?.partialSnapshots;
+    const id = Math.floor(this.#context.runtime.random() * 2 ** 32);
+    const title = { ...appliedMark(group), id, base, restoredBytes: partial?.restoredBytes(base) ?? 0 };
+    const pin = (): PinnedSnapshot => pinChecked(group.machine, () => undefined);
+    return new StreamedSnapshot(title, paced(partial?.since(base, pin) ?? pin(), this.#paces.background));
   }
 
   /** How far the snapshot of a group is that is being written. */

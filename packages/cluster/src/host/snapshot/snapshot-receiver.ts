@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import { malformedFrame } from '@flotilla/errors/internal';
 import type { SnapshotMark, SnapshotWriter, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
@@ -15,14 +16,15 @@ export type Received =
   | { readonly kind: 'complete'; readonly stored: StoredSnapshot }
   | { readonly kind: 'partial'; readonly offset: number };
 
-/** Identifies the bytes of a partial file. */
-type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<SnapshotMark, 'index' | 'term'>;
+/** The size and the checksum that a complete snapshot must have. */
+type Whole = Pick<StoredSnapshot, 'size' | 'checksum'>;
 
 /** Stores incoming snapshots. A broken transfer leaves a partial file, and the next one resumes at its end. */
 export class SnapshotReceiver {
   readonly #context: SnapshotContext;
   readonly #room: TransferRoom;
-  readonly #partials = new Map<number, PartialIdentity>();
+  /** By group: what identifies the bytes of its partial file. */
+  readonly #partials = new Map<number, string>();
   /** How far the latest transfer of each incomplete snapshot has come, in bytes. */
   readonly #received = new Map<number, number>();
   /** Transfers in progress, by group. */
@@ -36,6 +38,10 @@ export class SnapshotReceiver {
   /** The bytes that have arrived of a snapshot that is not complete yet. */
   receivedBytes(group: number): number {
     return this.#received.get(group) ?? 0;
+  }
+
+  isReceiving(group: number): boolean {
+    return this.#running.has(group);
   }
 
   /** Stores a stream, one per group at a time. Rejects with MalformedFrame, Timeout, Aborted or a storage error. */
@@ -53,57 +59,64 @@ export class SnapshotReceiver {
   async #write(header: SnapshotStreamHeader, mark: SnapshotMark, pieces: AsyncIterable<Uint8Array>): Promise<Received> {
     const writer = await this.#openWriter(mark, header);
     this.#received.set(header.group, writer.offset);
+    let whole: Whole | undefined;
     try {
-      const wholeBytes = header.size + (header.restoredBytes ?? 0);
-      await this.#room.check(header.group, wholeBytes - writer.offset, wholeBytes);
-      const isComplete = await this.#fill(writer, header, pieces);
-      if (!isComplete) {
-        const { offset } = writer;
-        await writer.abort({ keep: true });
-        return { kind: 'partial', offset };
-      }
+      await this.#room.claim(header.group, header.size, writer.offset, header.restoredBytes ?? 0);
+      whole = await this.#fill(writer, header, pieces);
     } catch (error) {
-      await writer.abort({ keep: true });
+      // The sender does not resume after that refusal, and the space is needed.
+      const keep = header.streamedId === undefined || !isFlotillaError(error, 'StorageFull');
+      await writer.abort({ keep });
+      if (!keep) this.#received.delete(header.group);
       throw error;
+    }
+    if (whole === undefined) {
+      const { offset } = writer;
+      await writer.abort({ keep: true });
+      return { kind: 'partial', offset };
     }
     this.#partials.delete(header.group);
     this.#received.delete(header.group);
-    const stored = await writer.commit({ size: header.size, checksum: header.checksum });
-    return { kind: 'complete', stored };
+    this.#room.forgetShortage(header.group);
+    return { kind: 'complete', stored: await writer.commit(whole) };
   }
 
   /** Resumes the partial file of exactly these bytes, or starts a new one. */
-  async #openWriter(mark: SnapshotMark, { group, size, checksum }: SnapshotStreamHeader): Promise<SnapshotWriter> {
-    const kept = this.#partials.get(group);
-    const isOther =
-      kept !== undefined &&
-      (kept.index !== mark.index || kept.term !== mark.term || kept.size !== size || kept.checksum !== checksum);
-    this.#partials.set(group, { index: mark.index, term: mark.term, size, checksum });
-    const writer = await this.#context.store.create(group, mark, { resume: !isOther });
-    if (writer.offset <= size) return writer;
+  async #openWriter(mark: SnapshotMark, header: SnapshotStreamHeader): Promise<SnapshotWriter> {
+    const { group, size, checksum, streamedId } = header;
+    const identity = `${mark.index}/${mark.term}/${streamedId ?? `${size}/${checksum}`}`;
+    // After a restart it is unknown. The file has its index and its term, and the last checksum covers the rest.
+    const resume = (this.#partials.get(group) ?? identity) === identity;
+    this.#partials.set(group, identity);
+    const writer = await this.#context.store.create(group, mark, { resume });
+    if (streamedId !== undefined || writer.offset <= size) return writer;
     await writer.abort({ keep: false });
     return this.#context.store.create(group, mark, { resume: false });
   }
 
-  /** Writes the incoming chunks. Returns whether the content is then complete. */
+  /** Writes the incoming chunks. Resolves to undefined unless the content is then complete. */
   async #fill(
     writer: SnapshotWriter,
     header: SnapshotStreamHeader,
     pieces: AsyncIterable<Uint8Array>,
-  ): Promise<boolean> {
+  ): Promise<Whole | undefined> {
+    const isStreamed = header.streamedId !== undefined;
     let position = header.offset;
-    if (position > writer.offset) return false;
-    for await (const chunk of readChunks(pieces, CHUNK_BYTES_MAX)) {
+    let whole: Whole | undefined;
+    const ended = (checksum: number): void => void (whole = { size: position, checksum });
+    if (position > writer.offset) return undefined;
+    for await (const chunk of readChunks(pieces, CHUNK_BYTES_MAX, isStreamed ? ended : undefined)) {
       const held = Math.min(chunk.length, Math.max(0, writer.offset - position));
       position += chunk.length;
-      if (position > header.size) {
+      if (!isStreamed && position > header.size) {
         const message = `a snapshot is longer than its announced ${header.size} bytes`;
         throw malformedFrame('longer than announced', { message });
       }
-      await this.#room.take(header.group, chunk.length - held, header.size);
+      await this.#room.take(header.group, chunk.length - held, Math.max(header.size, position));
       if (held < chunk.length) await writer.write(held === 0 ? chunk : chunk.subarray(held));
     }
-    return writer.offset === header.size;
+    if (isStreamed) return whole;
+    return writer.offset === header.size ? { size: header.size, checksum: header.checksum } : undefined;
   }
 
   /** The stream's pieces. Throws Timeout if none comes for too long, and Aborted if the transfer is aborted. */

@@ -3,16 +3,17 @@ import { notReady, unexpectedResponse } from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import type { StoredSnapshot } from '@flotilla/storage';
-import type { ConnectionFlow } from '@flotilla/transport';
-import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
-import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
+import type { SnapshotStreamAnswer } from '@flotilla/wire';
+import { FeatureLevel } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
 import { asError, wrongLeader } from '../errors.js';
+import { progressOf } from '../group-set/group-reports.js';
 import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
-import { chunkHeader } from './chunk-framing.js';
 import { InterruptedTransfers } from './interrupted-transfers.js';
+import { sendFrom } from './outgoing-transfer.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
+import { StreamedSnapshot } from './streamed-snapshot.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 import { type TransferFault, TransferRetries } from './transfer-retries.js';
 
@@ -43,15 +44,14 @@ interface Running {
   readonly retries: TransferRetries;
   /** Index of the snapshot that is being taken or read; undefined until then. */
   index: number | undefined;
-  /** Undefined until the snapshot is stored. */
-  stored: StoredSnapshot | undefined;
+  /** Undefined until the snapshot can be read. */
+  source: StoredSnapshot | StreamedSnapshot | undefined;
 }
 
-/** A transfer makes progress if it sends one step within the stall timeout. A step is what the link carries in `ms`. */
-const STEP = { ms: 20, bytesMin: 64 * 1024, bytesMax: 512 * 1024 };
+const ACKNOWLEDGEMENT_POLL_MS = 10;
 
 /**
- * Streams snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
+ * Sends snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
  * core gets a report of success or failure for every MsgSnap. A failure never stops the sending replica.
  */
 export class SnapshotSender {
@@ -70,7 +70,11 @@ export class SnapshotSender {
     this.#provide = provide;
     this.#context = context;
     this.#files = files;
-    this.#interrupted = new InterruptedTransfers(context.runtime, (group) => this.#pruneUnsent(group));
+    this.#interrupted = new InterruptedTransfers(
+      context.runtime,
+      (group) => this.#pruneUnsent(group),
+      (streamed) => this.#release(streamed),
+    );
     this.#slots = new Semaphore(context.options.sendsMax);
     this.#throttle = new Throttle(context.runtime, context.options.bytesPerSecond);
   }
@@ -104,27 +108,40 @@ export class SnapshotSender {
       abort: new AbortController(),
       retries: this.#retriesOf(group, message.to),
       index: undefined,
-      stored: undefined,
+      source: undefined,
     };
     this.#running.set(key, running);
     const ended = this.#run(request, running);
     this.#ended.add(ended);
     const end = await ended;
     this.#ended.delete(ended);
-    if (this.#running.get(key) !== running) return end;
-    this.#running.delete(key);
-    if (isOnDisk(group.machine) && group.state === 'running') {
-      // The copy takes room, and so does the log after it. That is not worth it while either disk is full.
-      const isFull = isFlotillaError(end.error, 'StorageFull') || this.#context.isSilent();
-      const mayResume = end.error !== undefined && maySend(request) && !isFull;
-      if (mayResume && running.index !== undefined) this.#interrupted.add(group, message.to, running.index);
-      else this.#interrupted.forget(group.id, message.to);
-      this.#pruneUnsent(group);
+    if (this.#running.get(key) !== running) {
+      this.#release(streamedOf(running));
+      return end;
     }
+    this.#running.delete(key);
+    if (isOnDisk(group.machine)) this.#keepIfResumable(request, running, end);
     this.#report(group, message.to, end);
     if (end.error === undefined) this.#retries.get(group)?.delete(message.to);
     else if (request.isRebuild !== true) stepAside(group, running.retries.nextSource(group, message.to));
     return end;
+  }
+
+  #keepIfResumable(request: SnapshotRequest, running: Running, { error }: TransferEnd): void {
+    const { group, message } = request;
+    const streamed = streamedOf(running);
+    // The copy takes room, and so does the log after it. That is not worth it while either disk is full.
+    const isFull = isFlotillaError(error, 'StorageFull') || this.#context.isSilent();
+    const isWanted = error !== undefined && group.state === 'running' && maySend(request) && !isFull;
+    const isWorthKeeping =
+      streamed === undefined || (streamed.isReadable && streamed.size > 0 && !running.abort.signal.aborted);
+    if (isWanted && isWorthKeeping && running.index !== undefined) {
+      this.#interrupted.add(group, message.to, running.index, streamed);
+    } else {
+      this.#interrupted.forget(group.id, message.to);
+      this.#release(streamed);
+    }
+    this.#pruneUnsent(group);
   }
 
   #retriesOf(group: Group, peer: number): TransferRetries {
@@ -174,7 +191,10 @@ export class SnapshotSender {
         await delay(runtime, retries.pauseMs(options.retryPauseMs), abort.signal);
       const startMs = runtime.now();
       const answer = await this.#slots.run(() => this.#transfer(request, running));
-      if (answer.status === 'installed') return { error: undefined, peerTerm: answer.term };
+      if (answer.status === 'installed') {
+        if (streamedOf(running) !== undefined) await this.#untilAcknowledged(request, abort.signal);
+        return { error: undefined, peerTerm: answer.term };
+      }
       const error = refusalIn(answer, request.message.to);
       if (isFlotillaError(error, 'StorageFull')) retries.foundNoRoom(runtime.now() - startMs);
       else retries.failed('refused');
@@ -188,43 +208,91 @@ export class SnapshotSender {
     }
   }
 
-  #faultOf(request: SnapshotRequest, { stored, abort }: Running, error: unknown): TransferFault {
+  #faultOf(request: SnapshotRequest, { source, abort }: Running, error: unknown): TransferFault {
     if (abort.signal.aborted || !maySend(request)) return 'other';
     const isTimeout = isFlotillaError(error, 'Timeout');
-    if (stored === undefined) return isTimeout ? 'late' : 'source';
-    return isTimeout || this.#files.usable(stored.group, stored.index) === undefined ? 'source' : 'other';
+    if (source === undefined) return isTimeout ? 'late' : 'source';
+    const isReadable =
+      source instanceof StreamedSnapshot
+        ? source.isReadable
+        : this.#files.usable(source.group, source.index) !== undefined;
+    return isTimeout || !isReadable ? 'source' : 'other';
   }
 
   async #transfer(request: SnapshotRequest, running: Running): Promise<SnapshotStreamAnswer> {
+    const { group, message } = request;
+    const isStreamed = this.#streamsTo(group, message.to);
+    if (isStreamed) running.source = this.#interrupted.takeStreamed(group, message.to);
+    running.index = streamedOf(running)?.title.index;
+    // A replica that has stopped may begin with an empty folder.
+    const partial = request.isRebuild === true ? undefined : group.machine.runningAhead?.partialSnapshots;
+    const base = partial === undefined ? 0 : await partial.baseOf(message.to);
     const { signal } = running.abort;
-    const stored = await this.#snapshotFor(request, running);
-    running.index = stored.index;
-    running.stored = stored;
+    const checkMaySend = (): void => {
+      if (!maySend(request)) throw lostLeadership(group.id);
+    };
+    signal.throwIfAborted();
+    checkMaySend();
+    const source = isStreamed
+      ? this.#streamedFor(request, running, base)
+      : await this.#storedFor(request, running, base);
+    running.index = source instanceof StreamedSnapshot ? source.title.index : source.index;
+    running.source = source;
+    const parts = { context: this.#context, files: this.#files, throttle: this.#throttle };
+    const transfer = { ...parts, group, message, source, signal, checkMaySend };
     let offset = 0;
-    if (running.retries.hasFailed) {
-      const held = await this.#stream(request, stored, undefined, signal);
+    // A streamed snapshot cannot be read again, so the peer may refuse it before its first byte is read.
+    if (running.retries.hasFailed || isStreamed) {
+      const held = await sendFrom(transfer, undefined);
       if (held.status !== 'resume') return held;
       offset = held.offset;
       running.retries.peerHas(offset);
     }
-    const answer = await this.#stream(request, stored, offset, signal);
-    if (answer.status !== 'resume' || answer.offset > stored.size) return answer;
-    return this.#stream(request, stored, answer.offset, signal);
+    const answer = await sendFrom(transfer, offset);
+    if (answer.status !== 'resume' || answer.offset > source.size) return answer;
+    return sendFrom(transfer, answer.offset);
+  }
+
+  /** Any other machine on disk must get no checkpoint while it is read, so its log would grow for the whole transfer. */
+  #streamsTo({ machine }: Group, peer: number): boolean {
+    // Without a connection the attempt fails anyway, and must not write a copy first.
+    const level = this.#context.peers.understoodLevelOf?.(peer) ?? Infinity;
+    return machine.runningAhead !== undefined && level >= FeatureLevel.streamedSnapshots;
+  }
+
+  /** The snapshot of the interrupted transfer, if that still serves the peer, or else one of the present state. */
+  #streamedFor({ group, message, isRebuild }: SnapshotRequest, running: Running, base: number): StreamedSnapshot {
+    const resumed = streamedOf(running);
+    const least = isRebuild === true ? (message.snapshot?.index ?? 0) : 0;
+    if (resumed !== undefined && resumed.title.base <= base && resumed.title.index >= least) return resumed;
+    this.#release(resumed);
+    [running.source, running.index] = [undefined, undefined];
+    return this.#files.stream(group, base);
+  }
+
+  /**
+   * Waits until the core has heard which snapshot the peer has stored. Told of success before that, it would assume
+   * the older one that it has named. The log may have moved past that one, and the whole transfer would begin again.
+   */
+  async #untilAcknowledged({ group, message }: SnapshotRequest, signal: AbortSignal): Promise<void> {
+    const { runtime, options } = this.#context;
+    const untilMs = runtime.now() + options.stallTimeoutMs;
+    while (progressOf(group).get(message.to)?.state === 'snapshot' && runtime.now() < untilMs)
+      await delay(runtime, ACKNOWLEDGEMENT_POLL_MS, signal);
+  }
+
+  #release(streamed: StreamedSnapshot | undefined): void {
+    streamed?.release().catch(this.#context.failed);
   }
 
   /** The stored snapshot that the peer needs. It is taken now if there is none, or if it could not be read. */
-  async #snapshotFor(request: SnapshotRequest, running: Running): Promise<StoredSnapshot> {
+  async #storedFor(request: SnapshotRequest, running: Running, base: number): Promise<StoredSnapshot> {
     const { group, message } = request;
     const named = message.snapshot?.index ?? 0;
     const least = Math.max(
       this.#interrupted.resumable(group, message.to) ?? named,
       request.isRebuild === true ? named : 0,
     );
-    // A replica that has stopped may begin with an empty folder.
-    const partial = request.isRebuild === true ? undefined : group.machine.runningAhead?.partialSnapshots;
-    const base = partial === undefined ? 0 : await partial.baseOf(message.to);
-    running.abort.signal.throwIfAborted();
-    if (!maySend(request)) throw lostLeadership(group.id);
     running.index = least;
     try {
       await this.#whileWriting(group, this.#provide(group, least, base), running);
@@ -254,53 +322,6 @@ export class SnapshotSender {
     }
   }
 
-  /**
-   * Opens a stream, sends the content from `offset`, and returns the peer's answer. Without an offset it sends
-   * nothing, and only asks how much the peer has.
-   */
-  async #stream(
-    request: SnapshotRequest,
-    stored: StoredSnapshot,
-    offset: number | undefined,
-    signal: AbortSignal,
-  ): Promise<SnapshotStreamAnswer> {
-    const { peers, runtime, options, epoch, isSilent } = this.#context;
-    const { group, message } = request;
-    const restoredBytes = group.machine.runningAhead?.partialSnapshots?.restoredBytes(
-      this.#files.bases.get(stored) ?? 0,
-    );
-    const header = encodeSnapshotStreamHeader({
-      ...headerOf(request, stored, offset ?? 0, epoch.current()),
-      restoredBytes,
-    });
-    const step = <T>(promise: Promise<T>): Promise<T> =>
-      withStepTimeout(runtime, 'transfer of a snapshot', options.stallTimeoutMs, signal, promise);
-    const stream = await step(peers.openSnapshotStream(message.to, header, signal));
-    try {
-      if (offset !== undefined) {
-        for await (const piece of this.#files.read(stored, offset)) {
-          for (let at = 0; at < piece.length; at += options.chunkBytes) {
-            if (!maySend(request)) throw lostLeadership(group.id);
-            const chunk = piece.subarray(at, at + options.chunkBytes);
-            await this.#throttle.take(chunk.length, signal);
-            for (const bytes of [chunkHeader(chunk), chunk]) {
-              for (let sent = 0; sent < bytes.length;) {
-                if (isSilent()) throw transferAborted();
-                const part = bytes.subarray(sent, sent + stepBytes(peers.flowOf(message.to)));
-                await step(stream.write(part));
-                sent += part.length;
-              }
-            }
-          }
-        }
-      }
-      return decodeSnapshotStreamAnswer(await step(stream.finish()));
-    } catch (error) {
-      stream.abort(asError(error));
-      throw error;
-    }
-  }
-
   /** The disk is full: removes the snapshots that wait for a transfer to resume. */
   freeRoom(): void {
     this.#interrupted.expireAll();
@@ -324,6 +345,10 @@ function keyOf(group: Group, { to }: Message): string {
   return `${group.id}/${to}`;
 }
 
+function streamedOf({ source }: Running): StreamedSnapshot | undefined {
+  return source instanceof StreamedSnapshot ? source : undefined;
+}
+
 function maySend({ group, isRebuild }: SnapshotRequest): boolean {
   return isRebuild === true ? group.state === 'running' : group.isLeader;
 }
@@ -332,31 +357,6 @@ function maySend({ group, isRebuild }: SnapshotRequest): boolean {
 function stepAside(group: Group, successor: number | undefined): void {
   if (successor !== undefined)
     group.requests.addTransfer(successor, { done: () => undefined, failed: () => undefined });
-}
-
-function stepBytes(flow: ConnectionFlow | undefined): number {
-  if (flow === undefined || flow.bytesPerSecond === Infinity) return STEP.bytesMin;
-  return Math.min(Math.max(Math.floor((flow.bytesPerSecond * STEP.ms) / 1_000), STEP.bytesMin), STEP.bytesMax);
-}
-
-function headerOf(
-  { group, message }: SnapshotRequest,
-  stored: StoredSnapshot,
-  offset: number,
-  clusterEpoch: number,
-): SnapshotStreamHeader {
-  const { index, term, confState, size, checksum } = stored;
-  const { type, to, from } = message;
-  const snapshot = { index, term, confState, data: new Uint8Array(0) };
-  return {
-    clusterEpoch,
-    group: group.id,
-    incarnation: group.incarnation,
-    message: createMessage({ type, to, from, term: message.term, snapshot }),
-    size,
-    checksum,
-    offset,
-  };
 }
 
 function refusalIn(answer: SnapshotStreamAnswer, peer: number): Error {

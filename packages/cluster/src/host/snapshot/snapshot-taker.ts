@@ -306,8 +306,7 @@ export class SnapshotTaker {
   #recordInLog(group: Group, mark: SnapshotMark): Promise<void> {
     const newest = group.log.snapshotMark?.index ?? 0;
     if (group.state !== 'running' || mark.index <= newest) return Promise.resolve();
-    const isShort = group.machine.runningAhead?.wantsShortLog === true;
-    const policy = isShort ? { ...this.#policy, keepBytes: RELEASED_LOG_BYTES } : this.#policy;
+    const policy = this.#policy;
     group.log.snapshotTaken(mark);
     const kept = this.#keptForFollowersAfter(group, policy);
     // Checkpoints are frequent, so a follower may be several of them behind.
@@ -331,7 +330,10 @@ export class SnapshotTaker {
     const { appends, loop } = this.#context;
     invariant(cut <= mark.index, 'only entries that a snapshot covers leave the disk');
     group.log.compact(cut);
-    appends.addSnapshotMark(group.id, mark, cut);
+    // Followers get their entries from the memory, so a disk that has little room need not keep those.
+    const isShort = group.machine.runningAhead?.wantsShortLog === true;
+    const shortCut = isShort ? group.log.compactionIndexKeeping(Infinity, RELEASED_LOG_BYTES) : 0;
+    appends.addSnapshotMark(group.id, mark, Math.max(cut, Math.min(shortCut, mark.index, droppableIndex(group))));
     const durable = appends.untilDurable();
     // A peer that waits for a snapshot gets it after its next heartbeat response.
     group.wake();

@@ -12,6 +12,8 @@ export interface SnapshotSizes {
   readonly received: number;
   /** The part that is written of one that is being taken for a peer. */
   readonly prepared: number;
+  /** Why the last one has found no space on this node. */
+  readonly shortage: string | undefined;
 }
 
 /**
@@ -32,7 +34,10 @@ export class Snapshots {
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
     this.sender = new SnapshotSender(context, this.files, (...order) => this.taker.provide(...order));
-    this.room = new TransferRoom(context);
+    this.room = new TransferRoom(
+      context,
+      (group) => this.#receiver.isReceiving(group) || context.groups.set.get(group)?.delivery.isInstalling === true,
+    );
     this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk, this.room);
     this.#receiver = new SnapshotReceiver(context, this.room);
     this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);
@@ -44,6 +49,7 @@ export class Snapshots {
       stored: this.files.newest.get(group)?.size ?? 0,
       received: this.#receiver.receivedBytes(group),
       prepared: written > 0 && this.sender.isSending(group) ? written : 0,
+      shortage: this.room.shortageOf(group),
     };
   }
 
@@ -51,6 +57,7 @@ export class Snapshots {
   abortTransfers(group: number): void {
     this.sender.drop(group);
     this.#receiver.drop(group);
+    this.room.forgetShortage(group);
   }
 
   /** Aborts the transfers of a group, then removes all its snapshots, and its state on disk. */

@@ -22,6 +22,7 @@ import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
 import {
   NODE_LOAD,
   NODE_LOAD_WITH_COPIES,
+  NODE_LOAD_WITH_FILES,
   NODE_LOAD_WITH_HEALTH,
   NODE_LOAD_WITH_MEMORY,
 } from '../src/control-plane/rebalancer/node-load.js';
@@ -325,6 +326,24 @@ const GOLDEN = [
       unsteady: [4],
     },
     '0701067a6f6e653d610101f40101020304050100010601000000000000090101080101060103010102070165010104',
+  ),
+  message(
+    'load with files',
+    NODE_LOAD_WITH_FILES.answer,
+    {
+      ...load,
+      stopped: [],
+      freezes: 0,
+      cannotWrite: false,
+      otherDiskBytes: 9,
+      receivedBytes: new Map(),
+      preparedBytes: new Map(),
+      restoring: [],
+      copyErrors: [],
+      unsteady: [],
+      fileBytes: new Map([[1, 8]]),
+    },
+    '0701067a6f6e653d610101f4010102030405010001060100000000000009000000000001010108',
   ),
   message(
     'snapshot for a rebuild',

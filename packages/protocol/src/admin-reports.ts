@@ -53,7 +53,7 @@ export interface RebalanceReport {
     readonly from?: number | undefined;
     /** The node that gets the replica; 0: the group loses one. */
     readonly to: number;
-    /** `repair`, `memory`, `spread`, `even` or `load`. */
+    /** `repair`, `memory`, `spread`, `size`, `even` or `load`. */
     readonly reason: string;
   }[];
   /** The split that the sweep began, or would begin. `reason` is `size` or `load`. */

@@ -15,9 +15,10 @@ export function rebalanceCommand(): Command {
   )
     .option('--dry-run', 'only say what would move')
     .addOption(
-      new Option('--wait', 'go on until placement is even, or say what is in the way and exit with 1').conflicts(
-        'dryRun',
-      ),
+      new Option(
+        '--wait',
+        'go on until no move could improve placement, or say what is in the way and exit with 1',
+      ).conflicts('dryRun'),
     )
     .action(async (options: ConnectionOptions & { readonly dryRun?: true; readonly wait?: true }, command: Command) => {
       const { dryRun = false, timeoutMs } = options;
@@ -70,6 +71,7 @@ const REASONS: Readonly<Record<string, string>> = {
   removal: 'the node leaves the cluster',
   memory: 'the node is short of memory or disk space',
   spread: 'too many copies are in one failure domain',
+  size: 'the nodes hold unequally many bytes of files',
   even: 'the nodes hold unequally many copies',
   load: 'the node has too much to write',
   cancelled: 'it has failed, or gives way to a repair',

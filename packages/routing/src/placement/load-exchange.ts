@@ -32,6 +32,8 @@ export interface ExchangeOptions {
   readonly exchangesMax?: number;
   /** Whether a heavy piece may move alone although that makes the numbers of pieces uneven (default false). */
   readonly prefersLoad?: boolean;
+  /** Whether these moves may be made together (default: all may). */
+  readonly allows?: (moves: readonly PieceMove[]) => boolean;
 }
 
 const DEFAULT_LOAD_THRESHOLDS: LoadThresholds = { loadMin: 100, tolerance: 0.2 };
@@ -61,7 +63,7 @@ export function planLoadExchange(
   pieces: readonly LoadPiece[],
   nodes: Iterable<number>,
   thresholds: LoadThresholds = DEFAULT_LOAD_THRESHOLDS,
-  { exchangesMax = 1, prefersLoad = false }: ExchangeOptions = {},
+  { exchangesMax = 1, prefersLoad = false, allows = () => true }: ExchangeOptions = {},
 ): PieceMove[] {
   const carried = new Map([...nodes].map((node) => [node, [] as LoadPiece[]]));
   for (const piece of pieces) carried.get(piece.node)?.push(piece);
@@ -70,7 +72,7 @@ export function planLoadExchange(
   for (const [at, hot] of carriers.entries()) {
     const mean = sumOf(carriers.slice(at)) / (carriers.length - at);
     if (hot.load <= Math.max(thresholds.loadMin, mean * (1 + thresholds.tolerance))) break;
-    const exchanges = relieve(hot, carriers.slice(at + 1), { mean, thresholds, prefersLoad });
+    const exchanges = relieve(hot, carriers.slice(at + 1), { mean, thresholds, prefersLoad, allows });
     if (exchanges.length > 0) return exchanges.slice(0, exchangesMax).flat();
   }
   return [];
@@ -88,6 +90,7 @@ interface Rules {
   readonly mean: number;
   readonly thresholds: LoadThresholds;
   readonly prefersLoad: boolean;
+  readonly allows: (moves: readonly PieceMove[]) => boolean;
 }
 
 /** `taken` comes back in the place of `given`. */
@@ -104,17 +107,14 @@ function relieve(node: Carrier, colder: readonly Carrier[], rules: Rules): Piece
   const { mean, thresholds } = rules;
   const hot = { ...node };
   const others = colder.map((carrier) => ({ ...carrier }));
-  const moved = new Set<number>();
   const exchanges: PieceMove[][] = [];
   let gained = 0;
   // Going on below the threshold leaves a margin, so that a small change of load does not make the node hot again.
   while (exchanges.length < EXCHANGES_TRIED && hot.load > mean * (1 + thresholds.tolerance / 2)) {
-    const exchange = bestExchange(hot, others, moved, rules);
+    const exchange = bestExchange(hot, others, exchanges.flat(), rules);
     if (exchange === undefined) break;
     const { cold, given, taken, gain } = exchange;
-    const moves = [shift(given, hot, cold), ...(taken === undefined ? [] : [shift(taken, cold, hot)])];
-    for (const { group } of moves) moved.add(group);
-    exchanges.push(moves);
+    exchanges.push([shift(given, hot, cold), ...(taken === undefined ? [] : [shift(taken, cold, hot)])]);
     gained += gain;
   }
   return gained > (mean * thresholds.tolerance) / 2 || exchanges.length === EXCHANGES_TRIED ? exchanges : [];
@@ -132,9 +132,10 @@ function shift({ group, load }: LoadPiece, from: Carrier, to: Carrier): PieceMov
 function bestExchange(
   hot: Carrier,
   others: readonly Carrier[],
-  moved: ReadonlySet<number>,
+  earlier: readonly PieceMove[],
   rules: Rules,
 ): Exchange | undefined {
+  const moved = new Set(earlier.map(({ group }) => group));
   let best: Exchange | undefined;
   let bestScore = rules.mean * STEP_MIN;
   for (const cold of others.toSorted((a, b) => a.load - b.load || b.node - a.node)) {
@@ -143,6 +144,8 @@ function bestExchange(
     const consider = (given: LoadPiece, taken: LoadPiece | undefined, weight = 1): void => {
       const gain = gap - Math.abs(gap - 2 * (given.load - (taken?.load ?? 0)));
       if (gain * weight <= bestScore) return;
+      const back = taken === undefined ? [] : [{ group: taken.group, from: cold.node, to: hot.node }];
+      if (!rules.allows([...earlier, { group: given.group, from: hot.node, to: cold.node }, ...back])) return;
       best = { cold, given, taken, gain };
       bestScore = gain * weight;
     };

@@ -103,6 +103,12 @@ export class MemoryLedger {
     return this.#fullest(node, (quota) => -(this.#leaving.get(node)?.get(quota) ?? 0));
   }
 
+  /** Whether a node stays within the limit for optional moves if it takes all these groups. */
+  hasRoomFor(node: number, groups: readonly number[]): boolean {
+    const added = (quota: string): number => groups.reduce((sum, group) => sum + this.sizeOf(group, quota), 0);
+    return shareOf(this.#fullest(node, added)) <= FILL.optional;
+  }
+
   /**
    * The fullest quota of a node that takes one more group. Leaving replicas still count, since they may leave last.
    *

@@ -16,6 +16,8 @@ export interface ReplicaPlanInput extends PlacementInput {
   readonly replacements?: ReadonlyMap<number, number> | undefined;
   /** Bytes of each group, as far as they are known: a small group is moved rather than a large one. */
   readonly sizes: ReadonlyMap<number, number>;
+  /** Bytes of each data group's files, which the plan spreads evenly over the nodes (default: none). */
+  readonly fileBytes?: ReadonlyMap<number, number> | undefined;
   /** Writes per second of each data group, which every replica must apply (default: none). */
   readonly writes?: ReadonlyMap<number, number> | undefined;
   /** Groups that moved for load recently, and must not move for balance yet (default: none). */
@@ -26,11 +28,11 @@ export interface ReplicaPlanInput extends PlacementInput {
 
 /**
  * Why a replica moves: its group has too few working replicas; its node leaves the cluster; its node is short of memory
- * or disk space; too many share a failure domain; its node holds more replicas than others, or takes more writes.
- * `cancelled` takes back a move that has failed or must give way to a repair: `from` was to get the replica, and `to`
- * keeps it.
+ * or disk space; too many share a failure domain; the nodes hold unequally many bytes of files, or unequally many
+ * replicas; its node takes more writes than others. `cancelled` takes back a move that has failed or must give way to a
+ * repair: `from` was to get the replica, and `to` keeps it.
  */
-export type MoveReason = 'repair' | 'removal' | 'memory' | 'spread' | 'even' | 'load' | 'cancelled';
+export type MoveReason = 'repair' | 'removal' | 'memory' | 'spread' | 'size' | 'even' | 'load' | 'cancelled';
 
 /** A move, and why. */
 export interface PlannedMove extends ReplicaMove {

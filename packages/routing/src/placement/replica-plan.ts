@@ -1,7 +1,8 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
 import { nodesInState } from '../topology/topology.js';
+import { FileBalance } from './file-balance.js';
 import { hasQuorum, isHealthy } from './group-progress.js';
-import { type LoadPiece, type LoadThresholds, planLoadExchange } from './load-exchange.js';
+import { type LoadPiece, type LoadThresholds, type PieceMove, planLoadExchange } from './load-exchange.js';
 import { FILL, shareOf } from './memory-ledger.js';
 import { NeededMoves } from './needed-moves.js';
 import { least, PlacementRule } from './placement-rule.js';
@@ -19,7 +20,8 @@ const RELIEF_MIN = 0.1;
  * 3. moves off nodes that leave the cluster
  * 4. moves off nodes that are short of memory
  * 5. moves that spread groups over failure domains
- * 6. moves that even out the numbers of replicas
+ * 6. moves that even out the bytes of files
+ * 7. moves that even out the numbers of replicas
  *
  * First it cancels the moves whose new replica has failed. A repair beyond the limit cancels another kind of move.
  *
@@ -41,6 +43,7 @@ export class ReplicaPlan {
   readonly #input: ReplicaPlanInput;
   readonly #rule: PlacementRule;
   readonly #needed: NeededMoves;
+  readonly #files: FileBalance;
   /** The groups that can change their members. */
   readonly #able: readonly GroupPlacement[];
   /** Groups that are at their targets, so that one of their replicas may move for balance. */
@@ -54,6 +57,7 @@ export class ReplicaPlan {
     this.#input = input;
     this.#rule = new PlacementRule(input, 'at-once');
     this.#needed = new NeededMoves(input, this.#rule);
+    this.#files = new FileBalance(this.#rule, input.fileBytes);
     this.#able = [...targets.values()].filter(
       ({ group }) => hasQuorum(input, group) && leaderless?.has(group) !== true,
     );
@@ -64,6 +68,11 @@ export class ReplicaPlan {
       isHealthy(input, target) && !target.voters.some((voter) => heirs.has(voter));
     this.#atRest = groupsOf(this.#able.filter(mayBalance));
     this.#room = input.movingMax - this.moving.size;
+  }
+
+  /** Whether no node holds many more bytes of files than the mean. */
+  get hasEvenFiles(): boolean {
+    return this.#files.isEven;
   }
 
   /**
@@ -85,12 +94,13 @@ export class ReplicaPlan {
   }
 
   #balance(thresholds: LoadThresholds | undefined): void {
-    const { topology, reachable, dead } = this.#input;
+    const { topology, reachable, dead, cooling } = this.#input;
     // An unreachable node has unknown labels, and may be the one that lets a larger group survive.
     const isAllKnown = nodesInState(topology, 'active').every(({ id }) => reachable.has(id) || dead.has(id));
     if (isAllKnown) for (const group of this.#atRest) this.#shrink(group);
     for (const group of this.#atRest) this.#spread(group);
-    while (this.#room > 0 && this.#balanceCounts());
+    // Groups that just moved for load come last, so that half of an exchange is completed and not undone.
+    while (this.#room > 0 && (this.#balanceFiles() || this.#balanceCounts(cooling) || this.#balanceCounts()));
     if (thresholds !== undefined) this.balanceLoad(thresholds);
   }
 
@@ -169,18 +179,33 @@ export class ReplicaPlan {
     this.#add('spread', move);
   }
 
+  /** Plans one exchange that takes files off a node that holds too many bytes. Returns whether there was one. */
+  #balanceFiles(): boolean {
+    const { leaders, writes } = this.#input;
+    const moves = this.#files.nextExchange(
+      this.#atRest,
+      ({ group, from }) => (writes?.get(group) ?? 0) + Number(leaders?.get(group) === from),
+    );
+    // A single move may do once the groups that move now have arrived. The later kinds of moves wait too.
+    if (moves.length > 1 && this.#moves.length + this.moving.size > 0) this.#room = 0;
+    for (const move of moves) if (this.#room-- > 0) this.#add('size', move);
+    return moves.length > 0;
+  }
+
   /**
    * Moves one replica from a node to another that holds at least two fewer; the widest difference first. Returns
    * whether there was one.
+   *
+   * @param kept Groups that must not move
    */
-  #balanceCounts(): boolean {
+  #balanceCounts(kept?: ReadonlySet<number>): boolean {
     const { candidates, stableCandidates } = this.#rule;
     const load = (node: number): number => this.#rule.groupsOf(node).size;
     const emptiest = stableCandidates.toSorted((a, b) => load(a) - load(b) || a - b);
     for (const from of candidates.toSorted((a, b) => load(b) - load(a) || a - b)) {
       for (const to of emptiest) {
         if (load(from) - load(to) < 2) break;
-        const group = this.#groupToMove(from, to);
+        const group = this.#groupToMove(from, to, kept);
         if (group === undefined) continue;
         this.#room--;
         this.#add('even', { group, from, to });
@@ -191,18 +216,21 @@ export class ReplicaPlan {
   }
 
   /**
-   * Chooses among the groups that can move safely: preferably one that did not just move for load, then one that `from`
-   * does not lead, then a quiet one, and then a small one. So this undoes no move of a leader or of a busy replica.
+   * Chooses among the groups that can move safely: preferably one that `from` does not lead, then a quiet one, then one
+   * that evens out the files, and then a small one. So this undoes no move of a leader or of a busy replica.
    */
-  #groupToMove(from: number, to: number): number | undefined {
-    const { leaders, sizes, writes, cooling } = this.#input;
+  #groupToMove(from: number, to: number, kept: ReadonlySet<number> | undefined): number | undefined {
+    const { leaders, sizes, writes } = this.#input;
     const rule = this.#rule;
+    const mayMove = (move: PieceMove): boolean =>
+      kept?.has(move.group) !== true && rule.isHarmless(move) && this.#files.allows([move]);
+    const rankByFiles = this.#files.ranking(from, to);
     return least(
-      [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && rule.isHarmless({ group, from, to })),
+      [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && mayMove({ group, from, to })),
       (group) => [
-        Number(cooling?.has(group) === true),
         Number(leaders?.get(group) === from),
         Math.round(Math.log10(Math.max(1, writes?.get(group) ?? 0))),
+        rankByFiles(group),
         sizes.get(group) ?? 0,
         group,
       ],
@@ -229,7 +257,10 @@ export class ReplicaPlan {
       }));
     });
     const exchangesMax = Math.max(1, Math.floor(this.#room / 2));
-    const moves = planLoadExchange(pieces, rule.stableCandidates, thresholds, { exchangesMax });
+    // If the halves of an exchange start apart, each must be allowed by itself. Otherwise later plans could undo it.
+    const allows = (moves: readonly PieceMove[]): boolean =>
+      this.#room > 1 ? this.#files.allows(moves) : moves.every((move) => this.#files.allows([move]));
+    const moves = planLoadExchange(pieces, rule.stableCandidates, thresholds, { exchangesMax, allows });
     for (const move of moves.slice(0, Math.max(0, this.#room))) this.#add('load', move);
     return this.#moves;
   }

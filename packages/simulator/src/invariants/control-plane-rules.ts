@@ -107,7 +107,7 @@ function versionsText({ index, topology, routing, level }: Versions): string {
 }
 
 /** The reasons for moves that can wait. */
-const BALANCE: ReadonlySet<MoveReason> = new Set(['spread', 'even', 'load']);
+const BALANCE: ReadonlySet<MoveReason> = new Set(['spread', 'size', 'even', 'load']);
 
 /**
  * The rebalancer never moves a group that elects a leader: one without a known leader, all of whose voters are

@@ -130,6 +130,8 @@ export const FeatureLevel = {
   codeDigests: 10,
   /** A snapshot of a group with files is sent while it is read, and ends with a mark. Its receiver's level counts. */
   streamedSnapshots: 10,
+  /** A node reports the files of each replica apart from its log, and the rebalancer spreads their bytes. */
+  fileReports: 10,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -1,7 +1,7 @@
 import type { NodeMemory, PlacementInput } from '@flotilla/routing';
 import { DISK_QUOTA } from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type NodeFacts, placementInput } from '../placement/placement-plan.js';
+import { dataGroups, type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';
 
 /** The labels and the memory of the nodes that answered. */
@@ -37,6 +37,15 @@ function withDisk(memory: NodeMemory, load: NodeLoad, sizes: ReadonlyMap<number,
 export function inputOfLoads(state: MetadataState, loads: readonly NodeLoad[]): PlacementInput {
   const answered = loads.map(({ node }) => node);
   return placementInput(state, answered, factsOf(loads));
+}
+
+/** The bytes of each data group's files, on its largest voter. */
+export function fileBytesOf(state: MetadataState, loads: readonly NodeLoad[]): Map<number, number> {
+  const largest = (group: number): number => {
+    const voters = loads.filter(({ node }) => state.routing.groups.get(group)?.voters.includes(node));
+    return Math.max(0, ...voters.map(({ fileBytes }) => fileBytes?.get(group) ?? 0));
+  };
+  return new Map(dataGroups(state).map((group) => [group, largest(group)]));
 }
 
 /** The placement input for only a share of a group, from 0 to 1: the part that a split would take off. */

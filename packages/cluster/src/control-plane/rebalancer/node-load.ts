@@ -65,6 +65,8 @@ export interface NodeLoad {
   readonly disk?: DiskUsage | undefined;
   /** Its other bytes on the disk, mostly of the log. Without it, `disk` counts only the folders of machines. */
   readonly otherDiskBytes?: number | undefined;
+  /** The bytes in the folder of each replica, without its log, which grows and shrinks (default: unknown). */
+  readonly fileBytes?: ReadonlyMap<number, number> | undefined;
   /** The bytes that it has of incomplete snapshots, by group. Without it, no copy to this node counts as stuck. */
   readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
   /** The bytes so far of the snapshots that it is taking for other nodes, by group (default: none). */
@@ -113,7 +115,7 @@ type Copies = Pick<
   'otherDiskBytes' | 'receivedBytes' | 'preparedBytes' | 'restoring' | 'copyErrors' | 'unsteady'
 >;
 
-const LOAD = struct<Omit<NodeLoad, 'memory' | keyof Health | keyof Copies>>({
+const LOAD = struct<Omit<NodeLoad, 'memory' | 'fileBytes' | keyof Health | keyof Copies>>({
   node: varint,
   labels: list(utf8(LABEL_BYTES_MAX)),
   hears: list(varint),
@@ -196,8 +198,19 @@ export const NODE_LOAD_WITH_COPIES: RequestKind<undefined, NodeLoad> = {
   answer: merge(NODE_LOAD_WITH_HEALTH.answer, COPIES),
 };
 
+/** Like `NODE_LOAD_WITH_COPIES`, but the answer also has the sizes of the replicas' files. */
+export const NODE_LOAD_WITH_FILES: RequestKind<undefined, NodeLoad> = {
+  ...NODE_LOAD,
+  id: RequestId.NodeLoadWithFiles,
+  answer: merge(
+    NODE_LOAD_WITH_COPIES.answer,
+    struct<Pick<NodeLoad, 'fileBytes'>>({ fileBytes: optional(mapOf(varint, varint)) }),
+  ),
+};
+
 /** The fullest request for its load that a node of this level understands. */
 export function loadRequestFor(level: number): RequestKind<undefined, NodeLoad> {
+  if (level >= FeatureLevel.fileReports) return NODE_LOAD_WITH_FILES;
   if (level >= FeatureLevel.copyReports) return NODE_LOAD_WITH_COPIES;
   if (level >= FeatureLevel.healing) return NODE_LOAD_WITH_HEALTH;
   return level >= FeatureLevel.memoryReports ? NODE_LOAD_WITH_MEMORY : NODE_LOAD;

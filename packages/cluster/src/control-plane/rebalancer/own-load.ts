@@ -102,6 +102,7 @@ export class OwnLoad {
       memory: memory(),
       disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
       ...space,
+      fileBytes: this.#disk?.groupBytes,
       copyErrors: copyErrors.recent(),
       unsteady: [...presence.unsteady().keys()],
       ...health(),

@@ -99,6 +99,30 @@ class Sweeps {
   }
 }
 
+describe('files', () => {
+  /** Groups 1 and 2 have large files. */
+  function sweepsAt(level: number): Sweeps {
+    const fileBytes = new Map([1, 2].map((group) => [group, 1e8]));
+    const loads = [1, 2, 3, 4].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups: [], fileBytes }));
+    const sweeps = new Sweeps({ loads: { read: async () => loads } });
+    sweeps.state = { ...sweeps.state, level };
+    return sweeps;
+  }
+
+  test('are weighed from cluster level 10', async () => {
+    expect((await sweepsAt(10).sweep()).moves).toContainEqual(expect.objectContaining({ reason: 'size', to: 4 }));
+  });
+
+  test('are not weighed while a node may run release 0.9, and the remark says so', async () => {
+    const sweeps = sweepsAt(9);
+    expect(new Set((await sweeps.sweep()).moves.map(({ reason }) => reason))).toEqual(new Set(['even']));
+    const routing = initialRoutingTable({ nodes: [1, 2, 3, 4], dataGroups: 8, replicationFactor: 3 });
+    const groups = new Map([...routing.groups, ...[...sweeps.state.targets].filter(([group]) => group === 0)]);
+    sweeps.state = { ...sweeps.state, routing: { ...routing, groups }, targets: groups };
+    expect((await sweeps.sweep()).remark).toBe('files are not weighed below cluster level 10');
+  });
+});
+
 describe('the rebalancer sweeps', () => {
   test('one interval after the start, then one interval after the end of each sweep', async () => {
     const sweeps = new Sweeps();

@@ -13,6 +13,7 @@ import { KeyspaceSurvey } from './keyspace-survey.js';
 import {
   NODE_LOAD,
   NODE_LOAD_WITH_COPIES,
+  NODE_LOAD_WITH_FILES,
   NODE_LOAD_WITH_HEALTH,
   NODE_LOAD_WITH_MEMORY,
   type NodeLoad,
@@ -83,7 +84,8 @@ export class Rebalancer {
     this.#schedule = new SweepSchedule(sweeping, this.#sweeper);
     onAbort(options.stopping, () => (this.#sweeper.metrics.up = 0));
     for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY]) peers.handle(kind, () => Promise.resolve(own.read()));
-    for (const kind of [NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_COPIES]) peers.handle(kind, () => own.measure());
+    for (const kind of [NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_COPIES, NODE_LOAD_WITH_FILES])
+      peers.handle(kind, () => own.measure());
     this.#askLeader = serveOnLeader(options, REBALANCE, (question) => this.#answerHere(question));
   }
 

@@ -1,11 +1,12 @@
 import { METADATA_GROUP, placementObstacles, type PlannedMove, type ReplicaPlanInput } from '@flotilla/routing';
 import { blockedRemovals, nodesInState, type PlanScope, ReplicaPlan } from '@flotilla/routing/internal';
 import type { NodeReport } from '@flotilla/wire';
+import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import { eachOf } from './each-of.js';
 import type { GroupRates } from './load-rates.js';
-import { inputOfLoads } from './node-facts.js';
+import { fileBytesOf, inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 import type { Troubles } from './node-troubles.js';
 import { backPressureOf, loadThresholdsOf, type RebalanceSettings } from './rebalance-settings.js';
@@ -49,7 +50,7 @@ export function planSweep(findings: SweepFindings, settings: RebalanceSettings, 
   const plan = new ReplicaPlan(input);
   const moves = plan.moves(scope, loadThresholdsOf(settings));
   if (moves.length > 0) return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
-  const idle = withoutMoves(findings, input, [...plan.moving]);
+  const idle = withoutMoves(findings, input, plan);
   return { ...idle, remark: [...troubleRemarks(findings), idle.remark].join('; ') };
 }
 
@@ -72,7 +73,8 @@ function troubleRemarks({ state, unwritable, unsteady, unreliable, barred }: Swe
 }
 
 /** Explains why nothing moves. */
-function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, moving: readonly number[]): SweepPlan {
+function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, replicas: ReplicaPlan): SweepPlan {
+  const moving = [...replicas.moving];
   const { state, leaving, stopped } = findings;
   const { topology, targets, splits } = state;
   const plan = (placement: SweepPlan['placement'], remark: string): SweepPlan => ({ moves: [], placement, remark });
@@ -96,12 +98,24 @@ function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, moving: 
     .filter(({ id, state: own, addresses }) => own === 'active' && addresses.length > 0 && !away.includes(id))
     .filter(({ id }) => input.avoided?.has(id) !== true)
     .map(({ id }) => dataGroups(state).filter((group) => targets.get(group)?.voters.includes(id)).length);
-  const isEven = Math.max(...counts) - Math.min(...counts) <= 1;
-  const remark = isEven ? 'placement is even' : 'placement is as even as memory and failure domains allow';
+  const remark = evennessText(findings, counts, replicas);
   return plan(
     'settled',
     away.length === 0 ? remark : `${eachOf(away)} is unreachable and holds nothing; without it, ${remark}`,
   );
+}
+
+/** @param counts The number of replicas on each server */
+function evennessText({ state, loads }: SweepFindings, counts: readonly number[], plan: ReplicaPlan): string {
+  const hasFiles = [...fileBytesOf(state, loads).values()].some((bytes) => bytes > 0);
+  if (hasFiles && !weighsFiles(state)) return `files are not weighed below cluster level ${FeatureLevel.fileReports}`;
+  if (Math.max(...counts) - Math.min(...counts) <= 1 && plan.hasEvenFiles) return 'placement is even';
+  return `placement is as even as ${hasFiles ? 'the sizes of the groups, ' : ''}memory and failure domains allow`;
+}
+
+/** A node of an earlier release reports no files. As the leader of group 0, it would also undo the moves for files. */
+function weighsFiles({ level }: MetadataState): boolean {
+  return level >= FeatureLevel.fileReports;
 }
 
 function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPlanInput {
@@ -119,6 +133,7 @@ function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPl
     leaders,
     leaderless,
     sizes: findings.sizes,
+    fileBytes: weighsFiles(state) ? fileBytesOf(state, loads) : undefined,
     writes: new Map([...rates].map(([group, { writes }]) => [group, writes])),
     cooling,
     movingMax,

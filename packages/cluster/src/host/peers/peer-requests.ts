@@ -60,6 +60,7 @@ export const RequestId = {
   SnapshotForRebuild: 60,
   NodeLoadWithHealth: 61,
   NodeLoadWithCopies: 65,
+  NodeLoadWithFiles: 66,
   BackupCheck: 70,
   BackupPause: 71,
   BackupConfirm: 72,

@@ -17,6 +17,7 @@ export { quotaExceeded } from './quota/growth.js';
 export type {
   CallHandler,
   CallRequest,
+  FileHandler,
   FileUsage,
   LoggedCall,
   MachinesReport,

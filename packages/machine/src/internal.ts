@@ -4,8 +4,8 @@ export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
 export { memberChangesOf } from './member-changes.js';
 export { memberOf } from './member.js';
-export { decodeAnyBatch } from './legacy/member-batch.js';
-export { groupsOfMachine, machineHandlerOf, storesOfMachines } from './stores.js';
+export type { CallDispatcher } from './call-dispatcher.js';
+export { dispatcherOf, groupsOfMachine, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
@@ -33,7 +33,7 @@ export {
   SAVED_WORK_BYTES_MAX,
 } from './databases/saved-work.js';
 export { deleteWork, writerOfWork } from './databases/stored-work.js';
-export type { TenantQueue, TenantRoute } from './databases/tenant-route.js';
+export type { DatabaseHandler, TenantQueue } from './databases/tenant-route.js';
 export type { Replayed, TenantWork } from './databases/tenant-work.js';
 export type { StoredInstance } from './outbox/outbox-keeper.js';
 export { dueTimers } from './timers/timer-index.js';

@@ -1,7 +1,7 @@
 import type { KvGroups } from '@flotilla/kv';
 import { extensibleOf, groupsWithCalls } from '@flotilla/kv/internal/endpoint';
+import { CallDispatcher } from './call-dispatcher.js';
 import type { AnyMachine } from './define-machine.js';
-import { Level3Handler } from './legacy/level-3-handler.js';
 import { machinesByName, type MachinesByName } from './named-machines.js';
 import type { TimerOptions } from './replica/machine-handler.js';
 
@@ -25,22 +25,22 @@ interface MachineStores {
 
 /** The stores of one node that runs machines, for `startKvNode`. */
 export function storesOfMachines(machines: MachinesByName, options: TimerOptions = {}): MachineStores {
-  let handler: Level3Handler;
-  const groups = groupsWithCalls((own) => (handler = new Level3Handler(machines, own, options)));
+  let calls: CallDispatcher;
+  const groups = groupsWithCalls((own) => (calls = new CallDispatcher(machines, own, options)));
   return {
     groups,
-    finishUpgrade: () => handler.finishUpgrade(),
-    drain: async (signal) => handler.next?.outbox.attempts.drain(signal),
-    startDueTimers: () => handler.next?.timers.check(),
-    firstTimerMs: () => (handler.next?.outbox.keeper.isIdle === false ? 0 : (handler.next?.timers.firstMs ?? Infinity)),
+    finishUpgrade: () => calls.level3.finishUpgrade(),
+    drain: async (signal) => calls.typed?.outbox.attempts.drain(signal),
+    startDueTimers: () => calls.typed?.timers.check(),
+    firstTimerMs: () => (calls.typed?.outbox.keeper.isIdle === false ? 0 : (calls.typed?.timers.firstMs ?? Infinity)),
   };
 }
 
-/** The handler of a node's machines. A node without any gets one, which applies their entries and passes on calls. */
-export function machineHandlerOf(groups: KvGroups): Level3Handler {
+/** The dispatcher of a node. A node without machines gets one too, since it must apply the entries of other members. */
+export function dispatcherOf(groups: KvGroups): CallDispatcher {
   const stores = extensibleOf(groups);
-  if (stores.calls === undefined) stores.addHandler(new Level3Handler(new Map(), groups, {}));
-  return stores.calls as Level3Handler;
+  if (stores.calls === undefined) stores.addCallHandler(new CallDispatcher(new Map(), groups, {}));
+  return stores.calls as CallDispatcher;
 }
 
 /** Like `storesOfMachines`, for one machine without a name. @throws {FlotillaError} InvalidArgument */

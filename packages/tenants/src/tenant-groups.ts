@@ -1,7 +1,7 @@
 import { type ReadinessCheck, SessionStateMachine } from '@flotilla/cluster';
 import type { KvGroups } from '@flotilla/kv';
 import { extensibleOf } from '@flotilla/kv/internal/endpoint';
-import { machineHandlerOf } from '@flotilla/machine/internal';
+import { dispatcherOf } from '@flotilla/machine/internal';
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { PAGE_BYTES } from './format/page-sums.js';
@@ -29,7 +29,8 @@ export const TENANT_HISTORY = { versions: 256, bytes: 262_144 } as const;
 export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantOptions): KeptTenants {
   const { disk, databases, isOfTenantsAlone } = options;
   const [replicas, stores] = [new Replicas(), extensibleOf(groups)];
-  const handler = new TenantHandler(options, replicas, machineHandlerOf(groups));
+  const dispatcher = dispatcherOf(groups);
+  const handler = new TenantHandler(options, replicas, dispatcher);
   const host: FileHost = {
     disk,
     isOfTenantsAlone,
@@ -46,7 +47,8 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
     replicas.add(group, { tenants, sessions });
     return sessions;
   });
-  stores.addHandler(handler);
+  dispatcher.databases = handler;
+  stores.addFileHandler(handler);
   return {
     replicas,
     accepted: handler.accepted,

@@ -3,22 +3,18 @@ import type { ClusterNode } from '@flotilla/cluster';
 import type { MissedReplica } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
-import type { KvStore } from '@flotilla/kv';
 import {
   belowLevel,
-  type CallHandler,
   type CallRequest,
+  type FileHandler,
   type FileUsage,
-  type LoggedCall,
   type MachinesReport,
   type QueryRequest,
-  type RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
 import {
-  addressOf,
-  decodeAnyBatch,
+  type CallDispatcher,
+  type DatabaseHandler,
   type InstanceAddress,
-  type machineHandlerOf,
   type StoredInstance,
   type TenantQueue,
   type TenantWork,
@@ -26,6 +22,7 @@ import {
 import { keysInTenants, REMOVAL, returned } from '@flotilla/machine-format/internal';
 import type { Command } from '@flotilla/protocol';
 import {
+  type Batch,
   type Call,
   DEFAULT_MACHINE,
   DIRECTORY_KEYSPACE,
@@ -51,22 +48,20 @@ import type { Replicas } from './replica/replicas.js';
 import type { ServedDatabase } from './served-database.js';
 import { registerMetrics, reportWithTenants } from './tenant-report.js';
 
-type MachineHandler = ReturnType<typeof machineHandlerOf>;
-
-/** Takes the calls of a member that keeps files. It serves those of tenants, and passes on those of typed machines. */
-export class TenantHandler implements CallHandler {
+/** Serves the calls and queries of tenants, and looks after their files. */
+export class TenantHandler implements DatabaseHandler, FileHandler {
   /** Undefined until the endpoint starts. */
   started: MemberTenants | undefined;
   readonly #options: TenantOptions;
   readonly #replicas: Replicas;
-  readonly #machines: MachineHandler;
+  /** The handler of typed machines also runs the timers, effects and messages of tenants. */
+  readonly #dispatcher: Pick<CallDispatcher, 'typed'>;
   readonly #accepted = Promise.withResolvers<void>();
 
-  constructor(options: TenantOptions, replicas: Replicas, machines: MachineHandler) {
+  constructor(options: TenantOptions, replicas: Replicas, dispatcher: Pick<CallDispatcher, 'typed'>) {
     this.#options = options;
     this.#replicas = replicas;
-    this.#machines = machines;
-    machines.tenants = { checkKey: (key) => void checkTenantKey(key), queueOf: (tenant) => this.#queueOf(tenant) };
+    this.#dispatcher = dispatcher;
     // The readiness also reports a refusal, so it must not become an unhandled rejection here.
     this.#accepted.promise.catch(() => undefined);
   }
@@ -89,21 +84,32 @@ export class TenantHandler implements CallHandler {
   }
 
   readonly #work = (): TenantWork => {
-    if (this.#machines.next === undefined) throw notReady('this member is starting');
-    return this.#machines.next.tenantWork;
+    if (this.#dispatcher.typed === undefined) throw notReady('this member is starting');
+    return this.#dispatcher.typed.tenantWork;
   };
 
-  #queueOf({ group, store, address }: StoredInstance): TenantQueue {
+  checkKey(key: string | undefined): void {
+    checkTenantKey(key);
+  }
+
+  queueOf({ group, store, address }: StoredInstance): TenantQueue {
     const { databases, first } = this.#tenants;
     first.check(address.machine);
-    this.#machines.next?.machines.find(store, address);
+    this.#dispatcher.typed?.machines.find(store, address);
     const key = checkTenantKey(address.userKey, address.machine);
     return (databases.get(address.machine) as ServedDatabase).accepted.queueOf({ group, key });
   }
 
-  call(request: CallRequest): void {
-    const instance = addressOf(request.operation.key);
-    if (this.#removesRetiredTenant(request, instance)) {
+  ownsCall(request: CallRequest, instance: InstanceAddress, batch: Batch): boolean {
+    return this.#isTenant(request, instance) || this.#removesRetiredTenant(request, instance, batch);
+  }
+
+  ownsQuery(request: QueryRequest, instance: InstanceAddress, batch: Batch): boolean {
+    return this.#isTenant(request, instance) || (asksForCopy(batch) && this.#mayBeTenant(request, instance));
+  }
+
+  call(request: CallRequest, instance: InstanceAddress, batch: Batch): void {
+    if (this.#removesRetiredTenant(request, instance, batch)) {
       const { member, proposer } = this.#tenants;
       const removal = removeRetiredTenant(
         member,
@@ -114,35 +120,30 @@ export class TenantHandler implements CallHandler {
       return void removal.then(request.answer, request.fail);
     }
     const database = this.#databaseFor(request, instance);
-    if (database === undefined) {
-      if (this.#options.isOfTenantsAlone) this.#checkLevelForKeys();
-      return this.#machines.call(request);
-    }
     this.#tenants.first.check(instance.machine);
-    database.requests.call(request, tenantAt(request, instance), decodeAnyBatch(request.operation.body));
+    database.requests.call(request, tenantAt(request, instance), batch);
   }
 
-  query(request: QueryRequest): void {
-    const instance = addressOf(request.operation.key);
-    const batch = this.#mayBeTenant(request, instance) ? decodeAnyBatch(request.operation.body) : undefined;
-    const first = batch?.calls[0] as Call;
+  query(request: QueryRequest, instance: InstanceAddress, batch: Batch): void {
     // A copy needs none of the program's code.
-    if (batch?.question === 'tenant' && first.name !== READ_ROWS)
-      return void this.#copy(tenantAt(request, instance), first)
+    if (asksForCopy(batch))
+      return void this.#copy(tenantAt(request, instance), batch.calls[0] as Call)
         .then(returned, refusalOf)
         .then(request.answer, request.fail);
     const database = this.#databaseFor(request, instance);
-    if (database === undefined || batch === undefined) return this.#machines.query(request);
     const address = tenantAt(request, instance);
     if (batch.question === 'change') this.#tenants.followed.add(request, instance, batch);
     else database.requests.query(request, address, batch);
   }
 
-  #removesRetiredTenant(request: CallRequest, { machine, stored }: InstanceAddress): boolean {
-    const { group, session, operation } = request;
-    if (this.#options.databases.has(machine) || this.#machines.next?.machines.names.includes(machine) !== false)
+  #removesRetiredTenant(
+    request: CallRequest,
+    { machine, stored }: InstanceAddress,
+    { question, calls }: Batch,
+  ): boolean {
+    const { group, session } = request;
+    if (this.#options.databases.has(machine) || this.#dispatcher.typed?.machines.names.includes(machine) !== false)
       return false;
-    const { question, calls } = decodeAnyBatch(operation.body);
     if (question !== undefined || calls[0]?.name !== REMOVAL.name) return false;
     const head = request.store().latest(stored)?.value;
     if (head !== undefined) return recordIn(head) !== undefined;
@@ -154,21 +155,26 @@ export class TenantHandler implements CallHandler {
   /** A backup asks by the records that it has read, whichever databases this member knows. */
   #mayBeTenant({ group }: QueryRequest, { machine }: InstanceAddress): boolean {
     const isTyped =
-      this.#machines.next?.machines.names.includes(machine) === true && !this.#options.databases.has(machine);
+      this.#dispatcher.typed?.machines.names.includes(machine) === true && !this.#options.databases.has(machine);
     return !isTyped || this.#replicas.find(group)?.directory.pagesOf(machine) !== 0;
   }
 
-  /** Undefined if the request is for a typed machine. @throws {FlotillaError} if only another member can serve it */
-  #databaseFor(request: CallRequest | QueryRequest, instance: InstanceAddress): ServedDatabase | undefined {
+  /** Whether this member has a database of that name, or the group has tenants of it. */
+  #isTenant(request: CallRequest | QueryRequest, { machine, stored }: InstanceAddress): boolean {
+    if (this.#options.databases.has(machine)) return true;
+    if ((this.#replicas.find(request.group)?.directory.pagesOf(machine) ?? 0) === 0) return false;
+    // An instance stays usable, whatever else has happened to its name.
+    const head = request.store().latest(stored)?.value;
+    return head === undefined || recordIn(head) !== undefined;
+  }
+
+  /** @throws {FlotillaError} if only another member can serve the request */
+  #databaseFor(request: CallRequest | QueryRequest, instance: InstanceAddress): ServedDatabase {
     const [{ group }, { machine }, { databases, member }] = [request, instance, this.#tenants];
     const own = databases.get(machine);
     if (own !== undefined && !member.node.mayUse(FeatureLevel.tenants))
       throw belowLevel(member.node, FeatureLevel.tenants);
-    if (own === undefined && (this.#replicas.find(group)?.directory.pagesOf(machine) ?? 0) === 0) return undefined;
-    const table = this.#machines.next?.machines;
-    // An instance stays usable, whatever else has happened to its name.
-    const head = own === undefined ? request.store().latest(instance.stored) : undefined;
-    if (head?.value !== undefined && recordIn(head.value) === undefined) return undefined;
+    const table = this.#dispatcher.typed?.machines;
     // It refuses a program that has renamed the database `default`, which would seem to be empty.
     if (own !== undefined) return (table?.find(request.store(), instance), own);
     if (table === undefined) throw notReady('this member is starting');
@@ -194,18 +200,18 @@ export class TenantHandler implements CallHandler {
   }
 
   checkWrite(command: Command, group: number): void {
-    const { databases, isOfTenantsAlone } = this.#options;
+    const { databases } = this.#options;
     checkProtectedKeys(command, () => [
       ...databases.keys(),
       ...(this.#replicas.find(group)?.directory.databases ?? []),
     ]);
-    if (isOfTenantsAlone && !isOwnWrite(command)) this.#checkLevelForKeys();
+    if (!isOwnWrite(command)) this.checkLevelForKeys();
   }
 
   /** Release 0.8 writes its stores whole at each checkpoint, and stops at the entry of a typed machine. */
-  #checkLevelForKeys(): void {
-    if (this.#tenants.member.node.mayUse(FeatureLevel.databases)) return;
-    const refusal = this.#machines.next?.level.demand(FeatureLevel.databases) ?? notReady('this member is starting');
+  checkLevelForKeys(): void {
+    if (!this.#options.isOfTenantsAlone || this.#tenants.member.node.mayUse(FeatureLevel.databases)) return;
+    const refusal = this.#dispatcher.typed?.level.demand(FeatureLevel.databases) ?? notReady('this member is starting');
     if (!isFlotillaError(refusal, 'IncompatibleVersion')) throw refusal;
     throw keysInTenants(
       `a cluster of tenants has keys, locks and typed machines from cluster level ${FeatureLevel.databases}`,
@@ -214,7 +220,7 @@ export class TenantHandler implements CallHandler {
 
   needsNewerBackup(): boolean {
     const stored = this.#replicas.all().flatMap(({ directory }) => directory.databases);
-    const names = [...(this.#machines.next?.machines.names ?? []), ...stored];
+    const names = [...(this.#dispatcher.typed?.machines.names ?? []), ...stored];
     const hasOnlyDefault =
       this.#options.databases.has(DEFAULT_MACHINE) && names.every((name) => name === DEFAULT_MACHINE);
     return this.started?.isInUse === true && !hasOnlyDefault;
@@ -244,9 +250,8 @@ export class TenantHandler implements CallHandler {
       : await closeFiles(this.started.member, [...this.started.databases.values()], signal);
   }
 
-  report(): MachinesReport | undefined {
-    const ofMachines = this.#machines.report();
-    return ofMachines && this.started?.isInUse === true ? reportWithTenants(this.started, ofMachines) : ofMachines;
+  addToReport(report: MachinesReport): MachinesReport {
+    return this.started?.isInUse === true ? reportWithTenants(this.started, report) : report;
   }
 
   get fileUsage(): FileUsage | undefined {
@@ -254,20 +259,12 @@ export class TenantHandler implements CallHandler {
   }
 
   isFollowed(): boolean {
-    return this.started?.followed.polls.isInUse === true || this.#machines.isFollowed();
+    return this.started?.followed.polls.isInUse === true;
   }
+}
 
-  awaitsLevel(): boolean {
-    return this.#machines.awaitsLevel();
-  }
-
-  dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
-    return this.#machines.dropOverwritten(group, budget, signal);
-  }
-
-  apply(store: KvStore, logged: LoggedCall): Uint8Array {
-    return this.#machines.apply(store, logged);
-  }
+function asksForCopy({ question, calls }: Batch): boolean {
+  return question === 'tenant' && calls[0]?.name !== READ_ROWS;
 }
 
 /** @throws {FlotillaError} LimitExceeded */

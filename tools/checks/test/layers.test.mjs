@@ -127,9 +127,9 @@ test('only the files that assemble machines import the code of cluster level 3',
   const isLegacy = (path) => path.startsWith('packages/machine/src/legacy/');
   const found = importsOf('packages/machine/src/').filter(({ file, target }) => isLegacy(target) && !isLegacy(file));
   expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
+    'call-dispatcher.ts',
     'instances.ts',
     'internal.ts',
-    'stores.ts',
   ]);
 });
 

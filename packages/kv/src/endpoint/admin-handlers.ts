@@ -55,7 +55,7 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   vshards: (services, { groups, signal }) => vshardReports(services, services.adminOnly === true ? [] : groups, signal),
   topTenants: ({ adminOnly, groups }, { signal, ...question }) => {
     if (adminOnly === true) throw noKeys();
-    return groups.calls?.fileUsage?.topTenants(question, signal) ?? [];
+    return groups.files?.fileUsage?.topTenants(question, signal) ?? [];
   },
   membersList: ({ node }) => memberReports(node),
   membersAdd: ({ node }, { signal, ...request }) => node.members.add(request, { signal }),
@@ -159,7 +159,7 @@ function storeReports({ groups, watches }: AdminServices): StoreReport[] {
     if (stats === undefined) continue;
     const { revision, compactRevision, keys, historyVersions, bytes } = stats;
     const report = { group, revision, compactRevision, keys, historyVersions, bytes, watchers: watches.count(group) };
-    const fileBytes = groups.calls?.fileUsage?.bytesOf(group);
+    const fileBytes = groups.files?.fileUsage?.bytesOf(group);
     reports.push(fileBytes === undefined ? report : { ...report, fileBytes });
   }
   return reports;
@@ -190,7 +190,7 @@ async function vshardReports(
       await turn(runtime);
       signal.throwIfAborted();
     }
-    for (const [vshard, fileBytes] of (await groups.calls?.fileUsage?.bytesByVshard(group, signal)) ?? [])
+    for (const [vshard, fileBytes] of (await groups.files?.fileUsage?.bytesByVshard(group, signal)) ?? [])
       files.set(vshard, { fileBytes });
   }
   return sizes

@@ -47,8 +47,8 @@ export function refuseIncompleteBackup({ keyspaces }: RoutingTable, request: Lan
 }
 
 /** A client before release 0.9 would leave out the files of named databases. @throws {FlotillaError} InvalidArgument */
-export function refuseBackupWithoutDatabases({ calls }: KvGroups, hello: Uint8Array, request: LaneRequest): void {
-  if (!isOfBackup(request) || hasCapability(hello, 'backsUpDatabases') || calls?.needsNewerBackup?.() !== true) return;
+export function refuseBackupWithoutDatabases({ files }: KvGroups, hello: Uint8Array, request: LaneRequest): void {
+  if (!isOfBackup(request) || hasCapability(hello, 'backsUpDatabases') || files?.needsNewerBackup() !== true) return;
   const message = 'this cluster has databases that a program before release 0.9 cannot back up. Upgrade this program';
   throw invalidArgument('client', 'too old to back up databases', { message });
 }

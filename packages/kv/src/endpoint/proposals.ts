@@ -241,7 +241,7 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'range' && command.operation.listing !== undefined)
       throw invalidCommand('operation', 'a listing is read, not proposed');
     if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
-    this.#groups.calls?.checkWrite?.(command, group);
+    this.#groups.files?.checkWrite(command, group);
     // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
     const level = commandVersion(envelope.command) ?? 0;
     const isCheckedHere =

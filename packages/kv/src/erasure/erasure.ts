@@ -143,7 +143,7 @@ export class Erasure {
   /** Open files come last, when each replica has applied the deletes. */
   async #eraseOwnFiles(targets: readonly ErasureTarget[], signal: AbortSignal): Promise<MissedReplica[]> {
     const missed = await (this.#services as MemberServices).eraseFiles(targets, signal);
-    return [...missed, ...((await this.#context.groups.calls?.closeFiles?.(signal)) ?? [])];
+    return [...missed, ...((await this.#context.groups.files?.closeFiles(signal)) ?? [])];
   }
 
   /** Never rejects: what fails is done in a later round. */

@@ -44,11 +44,11 @@ export class HistoryErasure {
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
     const { runtime, limits } = this.#context;
-    const { calls } = this.#context.groups;
+    const { calls, files } = this.#context.groups;
     // That also proves that this node leads, and has all earlier entries.
     await this.#log(group, ownRevisions(group));
     const sessions = this.#sessionsWithResults(group);
-    const reasons = [await this.#dropOverwritten(group, signal), await calls?.eraseOnRequest?.(group, signal)];
+    const reasons = [await this.#dropOverwritten(group, signal), await files?.eraseOnRequest(group, signal)];
     const remains = reasons.filter((reason) => reason !== undefined).join('. Also, ') || undefined;
     await this.#log(group, ownRevisions(group));
     const { revision } = this.#storeOf(group);

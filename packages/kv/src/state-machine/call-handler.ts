@@ -143,30 +143,26 @@ export interface TenantsReport {
   readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];
 }
 
-/** Runs the calls and queries of a typed state machine on the stores of one node. */
-export interface CallHandler {
+/** A part of a node that starts and stops with its endpoint. */
+export interface Handler {
   /** Called once, when the endpoint starts. Returns a function that stops the handler. */
   start(node: ClusterNode, runtime: Runtime): () => void;
+}
+
+/** Runs the calls and queries of typed machines and databases on the stores of one node. */
+export interface CallHandler extends Handler {
   /** Undefined until the node belongs to a cluster. */
   report?(): MachinesReport | undefined;
-  /** Undefined unless the node keeps the files of tenants. */
-  readonly fileUsage?: FileUsage | undefined;
   /** Whether a query on this node waits for a change of its instance. */
   isFollowed?(): boolean;
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
   awaitsLevel?(): boolean;
   /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
   dropOverwritten?(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined>;
-  /** The same for what is too costly to do each day. */
-  eraseOnRequest?(group: number, signal: AbortSignal): Promise<string | undefined>;
-  /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
-  closeFiles?(signal: AbortSignal): Promise<readonly MissedReplica[]>;
-  /** Sees each write of a client. What it throws refuses the write. */
-  checkWrite?(command: Command, group: number): void;
-  /** Whether a backup by a program before release 0.9 would be incomplete. */
-  needsNewerBackup?(): boolean;
   /** Keeps the files of these groups as of their revisions for one backup, and frees those of its other groups. */
-  keepFiles?(moment: number, groups: readonly { readonly group: number; readonly revision: number }[]): void;
+  readonly keepFiles?:
+    | ((moment: number, groups: readonly { readonly group: number; readonly revision: number }[]) => void)
+    | undefined;
   /** Takes the call of a client. What it throws refuses the call. */
   call(request: CallRequest): void;
   /** Takes a query whose read index is applied. What it throws refuses the query. */
@@ -176,6 +172,20 @@ export interface CallHandler {
    * them and is the answer; IncompatibleVersion and all other errors stop the group on this node.
    */
   apply(store: KvStore, logged: LoggedCall): Uint8Array;
+}
+
+/** Looks after the files of tenants on one node. */
+export interface FileHandler extends Handler {
+  /** Undefined until it has started. */
+  readonly fileUsage: FileUsage | undefined;
+  /** Sees each write of a client. What it throws refuses the write. */
+  checkWrite(command: Command, group: number): void;
+  /** Like `CallHandler.dropOverwritten`, for data that is too costly to erase each day. */
+  eraseOnRequest(group: number, signal: AbortSignal): Promise<string | undefined>;
+  /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
+  closeFiles(signal: AbortSignal): Promise<readonly MissedReplica[]>;
+  /** Whether a backup by a program before release 0.9 would be incomplete. */
+  needsNewerBackup(): boolean;
 }
 
 /** What operators ask about the tenants of a node's replicas. */

@@ -4,7 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { commandVersion, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { StorageQuota } from '../quota/storage-quota.js';
-import type { CallHandler, MachinesReport } from './call-handler.js';
+import type { CallHandler, FileHandler, Handler, MachinesReport } from './call-handler.js';
 import { KvStateMachine, type StoreGuard } from './kv-state-machine.js';
 
 /**
@@ -21,12 +21,14 @@ export class KvGroups {
   mayUseLeases: () => boolean = () => false;
   /** @internal Undefined on a server without a typed state machine. */
   calls: CallHandler | undefined;
+  /** @internal Undefined unless the node keeps the files of tenants. */
+  files: FileHandler | undefined;
   readonly #machines = new Map<number, KvStateMachine>();
   readonly #wrapped = new Map<number, StateMachine>();
   #wrap: (machine: KvStateMachine, group: number) => StateMachine;
-  /** All handlers, in the order in which they start. `calls` is the last. */
-  readonly #handlers: CallHandler[];
-  #startHandler: ((handler: CallHandler) => void) | undefined;
+  /** All handlers, in the order in which they start. */
+  readonly #handlers: Handler[];
+  #startHandler: ((handler: Handler) => void) | undefined;
   readonly #listeners = new Set<(group: number, machine: KvStateMachine) => void>();
 
   /** @param wrap Puts exactly-once sessions, or anything else, around each state machine; by default nothing. */
@@ -56,9 +58,17 @@ export class KvGroups {
     };
   }
 
-  /** @internal Makes it the handler that gets all calls. It passes on to the earlier one what is not its own. */
-  addHandler(handler: CallHandler): void {
-    this.calls = handler;
+  /** @internal For stores that were made without a handler of calls. */
+  addCallHandler(handler: CallHandler): void {
+    this.#add((this.calls = handler));
+  }
+
+  /** @internal */
+  addFileHandler(handler: FileHandler): void {
+    this.#add((this.files = handler));
+  }
+
+  #add(handler: Handler): void {
     this.#handlers.push(handler);
     this.#startHandler?.(handler);
   }
@@ -155,7 +165,8 @@ export function machinesOf(groups: KvGroups): (readonly [group: number, machine:
 /** The members of `KvGroups` that only other packages of Flotilla use. Its published type leaves them out. */
 export function extensibleOf(groups: KvGroups): {
   readonly calls: CallHandler | undefined;
-  addHandler(handler: CallHandler): void;
+  addCallHandler(handler: CallHandler): void;
+  addFileHandler(handler: FileHandler): void;
   wrapWith(wrap: (machine: KvStateMachine, group: number) => StateMachine): void;
 } {
   return groups;

@@ -1,4 +1,7 @@
+import type { CallHandler, CallRequest, MachinesReport, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
+import type { Batch } from '@flotilla/protocol/internal';
+import type { InstanceAddress } from '../instance/instance-address.js';
 import type { Message, MessagesRun } from '../leader/batch-runner.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
@@ -17,4 +20,18 @@ export interface TenantRoute {
   checkKey(key: string | undefined): void;
   /** @throws {FlotillaError} NotReady */
   queueOf(tenant: StoredInstance): TenantQueue;
+}
+
+/** Serves the calls and queries that the `CallDispatcher` finds to be for a database. */
+export interface DatabaseHandler extends TenantRoute {
+  /** False if the call is for a typed machine. */
+  ownsCall(request: CallRequest, instance: InstanceAddress, batch: Batch): boolean;
+  ownsQuery(request: QueryRequest, instance: InstanceAddress, batch: Batch): boolean;
+  call(request: CallRequest, instance: InstanceAddress, batch: Batch): void;
+  query(request: QueryRequest, instance: InstanceAddress, batch: Batch): void;
+  /** @throws {FlotillaError} if the cluster has only tenants, and cannot store keys or instances yet */
+  checkLevelForKeys(): void;
+  addToReport(report: MachinesReport): MachinesReport;
+  isFollowed(): boolean;
+  readonly keepFiles: NonNullable<CallHandler['keepFiles']>;
 }

@@ -19,7 +19,13 @@ import { InstanceWalks } from '../indexes/instance-walks.js';
 import { MemberIndexes } from '../indexes/member-indexes.js';
 import { Migrations } from '../indexes/migrations.js';
 import { decodeEntry } from '../instance/change-entry.js';
-import { addressOf, addressOfStored, machineOfStored, storedKeyOf } from '../instance/instance-address.js';
+import {
+  addressOf,
+  addressOfStored,
+  type InstanceAddress,
+  machineOfStored,
+  storedKeyOf,
+} from '../instance/instance-address.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import { applyEntry } from '../instance/stored-instance.js';
 import { Leadership } from '../leader/leadership.js';
@@ -46,6 +52,8 @@ import { headsOnly } from './stored-keys.js';
 import { TextAppends } from './text-appends.js';
 import { Tracing } from './tracing.js';
 
+/** The time between two calls of `MachineHandler.tick` (ms). */
+export const TICK_MS = 250;
 /** How long a leader waits for the end of a migration before it reports the progress (ms). */
 const PROGRESS_MS = 250;
 
@@ -173,7 +181,6 @@ export class MachineHandler {
     this.#monitor = new MachineMonitor({ ...parts, timers: this.timers }, [...machines.keys()]);
   }
 
-  /** Call it several times a second. */
   tick(): void {
     const { node, groups } = this.#member;
     for (const group of groups.groups()) this.#survey(group);
@@ -205,12 +212,11 @@ export class MachineHandler {
     this.#monitor.stop();
   }
 
-  call(request: CallRequest, batch: ReceivedBatch): void {
-    this.#proposerFor(request.group).propose(request, addressOf(request.operation.key), batch);
+  call(request: CallRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+    this.#proposerFor(request.group).propose(request, address, batch);
   }
 
-  query(request: QueryRequest, batch: ReceivedBatch): void {
-    const address = addressOf(request.operation.key);
+  query(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): void {
     const { name } = batch.calls[0] as Call;
     const answerWith = (answer: Promise<object>): void =>
       void answer.then(returned, finalOutcome).then(request.answer, request.fail);

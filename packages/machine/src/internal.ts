@@ -23,7 +23,12 @@ export { DATABASE, databaseMachine, isDatabase } from './databases/database.js';
 export { addressOf, addressOfStored, type InstanceAddress } from './instance/instance-address.js';
 export { digestOf } from './replica/followed-results.js';
 export { LongPolls, pauseAfter, type Poll, type Round } from './replica/long-polls.js';
-export { type CommandOrigin, OrderBook, type OrderFacts, type RecordedOrders } from './databases/order-book.js';
+export {
+  type CommandOrigin,
+  ActionRecorder,
+  type WorkFacts,
+  type RecordedActions,
+} from './databases/action-recorder.js';
 export type { RanBatch, RanCall } from './databases/replayed-code.js';
 export {
   decodeSavedWork,

@@ -1,6 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export type { CommandWrites } from './commands/function-run.js';
-export { runFunction } from './commands/run-function.js';
+export type { CommandWrites } from './commands/call-statements.js';
+export { runFunction } from './commands/database-handle.js';
 export { type Bytecode, bytecodeOf } from './connection/bytecode.js';
 export { addExactMath } from './connection/exact-math.js';
 export type { NativeDatabase, NativeStatement } from './connection/native-types.js';
@@ -49,6 +49,6 @@ export {
 export { checkNoNul, checkText, CREATE_HISTORY, NOTE_MIGRATION, refused, ROLLBACK_REASON } from './sql/refusals.js';
 export { isOn, kindOf, pragmaOf, SCHEMA_PRAGMAS, splitAtTable, tableOf } from './sql/statement-kind.js';
 export { lowerCase, nameOf, quoted, statementsOf, tokensOf } from './sql/tokens.js';
-export { loadThreadSource, SqliteRunner } from './sqlite-runner.js';
+export { loadThreadSource, SqliteScheduler } from './sqlite-scheduler.js';
 export { checkTenantNames, tenantDefinitionOf } from './tenant-definition.js';
 export { TenantsInMemory } from './tenants-in-memory.js';

@@ -1,4 +1,4 @@
-import { OrderBook } from '@flotilla/machine/internal';
+import { ActionRecorder } from '@flotilla/machine/internal';
 import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { checkTenantKey, PAGE_BYTES, RECURSION_MS, type SizeLimit } from '@flotilla/tenants/internal';
@@ -65,25 +65,25 @@ export class TenantsInMemory {
             waiting: this.#waiting.get(key) ?? new Map<string, boolean>(),
             knowsAll: true,
           };
-          const book = new OrderBook(facts, commands, systemRuntime);
+          const recorder = new ActionRecorder(facts, commands, systemRuntime);
           const call = {
             key,
             caller: undefined,
             call: given,
             recursionMs,
             nowMs,
-            orders: isCommand ? { book, index: 0 } : undefined,
+            actions: isCommand ? { recorder, index: 0 } : undefined,
           };
           const connection = this.#tenants.get(key) ?? migratedInMemory(this.#migrations, key);
           const outcome = isCommand ? this.#runCommand(connection, call) : runQuery(connection, queries, call);
-          this.#timersSet += book.orders.length;
-          if (isCommand && isReturned(outcome) && book.removesTenant) {
+          this.#timersSet += recorder.actions.length;
+          if (isCommand && isReturned(outcome) && recorder.removesTenant) {
             this.#tenants.delete(key);
             this.#waiting.delete(key);
           } else if (isCommand && isReturned(outcome)) {
             this.#tenants.set(key, connection);
             this.#waiting.set(key, facts.waiting);
-            for (const { method, id } of book.orders)
+            for (const { method, id } of recorder.actions)
               facts.waiting.set(id, method === 'schedule' || method === 'effect');
           }
           if (!this.#tenants.has(key)) connection.close();

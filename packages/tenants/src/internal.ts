@@ -14,15 +14,15 @@ export { RECURSION_MS, SCHEMAS_DIFFER } from './leader/runner.js';
 export type {
   CallNote,
   CallsOfRequest,
-  LoadOrder,
-  MigrationOrder,
+  LoadSpec,
+  MigrationChoice,
   Run,
-  RunOrder,
+  RunSpec,
   RunWatch,
   SizeLimit,
   TenantCode,
   TenantRunner,
-  VacuumOrder,
+  VacuumSpec,
 } from './leader/runner.js';
 export { type DatabaseSource, type RunnerFactory, sourceOfDatabase, TENANT_BYTES_DEFAULT } from './database-source.js';
 export type { ClientSource } from './deploys/release-check.js';
@@ -50,12 +50,12 @@ export {
 export { type OwnDatabase, ownTenants } from './own-tenants.js';
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
 export { checkTenantKey, databaseOf, decodeRecord, headOfTenant, NO_KEY, publicKeyOf } from './format/tenant-record.js';
-export { copyOfTenant, replaceTenant, type SourceFile } from './orders/tenant-orders.js';
-export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './orders/tenant-rows.js';
-export { restoreFromBackup } from './orders/restore-from-backup.js';
-export { setsTimers, timerWarning } from './orders/missing-timers.js';
-export { vacuumTenant } from './orders/vacuum-tenant.js';
-export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-facts.js';
+export { copyOfTenant, replaceTenant, type SourceFile } from './admin/admin-requests.js';
+export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './admin/tenant-rows.js';
+export { restoreFromBackup } from './admin/restore-from-backup.js';
+export { setsTimers, timerWarning } from './admin/missing-timers.js';
+export { vacuumTenant } from './admin/vacuum-tenant.js';
+export { factsOfTenant, type TenantFacts, tenantPage } from './admin/tenant-facts.js';
 
 // Backups and recovery.
 export { restoredTenants } from './backup/restored-tenants.js';

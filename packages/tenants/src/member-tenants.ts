@@ -157,6 +157,6 @@ export class MemberTenants {
     this.mending.sweep();
     this.#copies.forgetIdle();
     await this.space.keepCurrent();
-    for (const { runs } of databases) runs.failedMigrations.save();
+    for (const { operations } of databases) operations.failedMigrations.save();
   }
 }

@@ -12,7 +12,7 @@ import { MigrationWalks } from './leader/migration-walks.js';
 import { QueriesOnCopies } from './leader/queries-on-copies.js';
 import type { TenantRunner } from './leader/runner.js';
 import { TenantQueues } from './leader/tenant-queues.js';
-import { TenantRuns } from './leader/tenant-runs.js';
+import { TenantOperations } from './leader/tenant-operations.js';
 import { Uploads } from './leader/uploads.js';
 import type { DatabaseMember, TenantMember } from './tenant-member.js';
 import { type RequestParts, TenantRequests } from './tenant-requests.js';
@@ -42,7 +42,7 @@ export class ServedDatabase implements RequestParts {
   readonly runner: TenantRunner;
   readonly code: MemberCode;
   readonly deploys: Deploys;
-  readonly runs: TenantRuns;
+  readonly operations: TenantOperations;
   readonly queues: TenantQueues;
   readonly onCopies: QueriesOnCopies;
   readonly walks: MigrationWalks;
@@ -67,15 +67,15 @@ export class ServedDatabase implements RequestParts {
     this.runner = runner;
     this.code = new MemberCode(member, () => this.deploys.checkAccepted());
     this.deploys = new Deploys(member, this.code, scratch);
-    this.runs = new TenantRuns(member, { ...parts, deploys: this.deploys }, tenantBytesMax);
-    this.queues = new TenantQueues(member, this.runs);
-    this.onCopies = new QueriesOnCopies(member, this.runs, this.queues);
+    this.operations = new TenantOperations(member, { ...parts, deploys: this.deploys }, tenantBytesMax);
+    this.queues = new TenantQueues(member, this.operations);
+    this.onCopies = new QueriesOnCopies(member, this.operations, this.queues);
     this.walks = new MigrationWalks(member, this);
     this.uploads = new Uploads(member, parts.space, scratch, tenantBytesMax);
     this.requests = new TenantRequests(member, this);
     this.accepted = new AcceptedWork(member, {
       queues: this.queues,
-      runs: this.runs,
+      operations: this.operations,
       admit: (...calls) => this.requests.admit(...calls),
     });
   }

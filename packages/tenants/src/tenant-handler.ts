@@ -40,9 +40,9 @@ import { checkTenantKey, recordIn } from './format/tenant-record.js';
 import { refusalOf } from './leader/batches.js';
 import type { TenantAddress } from './leader/jobs.js';
 import { MemberTenants, type TenantOptions } from './member-tenants.js';
-import { NOT_AN_ORDER } from './orders/order-formats.js';
-import { removeRetiredTenant } from './orders/retired-tenants.js';
-import { READ_ROWS } from './orders/tenant-rows.js';
+import { NOT_AN_ADMIN_REQUEST } from './admin/admin-formats.js';
+import { removeRetiredTenant } from './admin/retired-tenants.js';
+import { READ_ROWS } from './admin/tenant-rows.js';
 import { checkProtectedKeys } from './protected-keys.js';
 import type { Replicas } from './replica/replicas.js';
 import type { ServedDatabase } from './served-database.js';
@@ -186,11 +186,14 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
   async #copy({ group, key }: TenantAddress, { name, args }: Call): Promise<Uint8Array> {
     const { pages, clientCopies } = this.#tenants;
     if (name === READ_KEPT_PAGES)
-      return encode(PAGES_ANSWER, await pages.answer(group, { ...decode(PAGES_QUESTION, args, NOT_AN_ORDER), key }));
-    if (name !== 'copy') throw invalidArgument('name', `a tenant takes no order ${shown(name)}`);
+      return encode(
+        PAGES_ANSWER,
+        await pages.answer(group, { ...decode(PAGES_QUESTION, args, NOT_AN_ADMIN_REQUEST), key }),
+      );
+    if (name !== 'copy') throw invalidArgument('name', `a tenant takes no admin request ${shown(name)}`);
     return encode(
       SERVED_STEP,
-      await clientCopies.answer(group, { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ORDER), key }),
+      await clientCopies.answer(group, { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ADMIN_REQUEST), key }),
     );
   }
 

@@ -8,7 +8,7 @@ import { RELEASE_IDS_FROM } from './deploys/release.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
 import type { MemberTenants } from './member-tenants.js';
-import { setsTimers } from './orders/missing-timers.js';
+import { setsTimers } from './admin/missing-timers.js';
 import type { Directory } from './replica/directory.js';
 import type { TenantReplica } from './replica/tenant-replica.js';
 import type { ServedDatabase } from './served-database.js';
@@ -73,7 +73,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     led.reduce((sum, { directory }) => names.reduce((inner, name) => inner + of(directory, name), sum), 0);
   const reasons = (failures: readonly { key: string; message: string }[]): TenantsReport['failed'] =>
     failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: publicKeyOf(key), reason: message }));
-  const failed = served.flatMap(({ runs }) => runs.failedMigrations.current());
+  const failed = served.flatMap(({ operations }) => operations.failedMigrations.current());
   const damaged = mending.failures.filter(([key]) => names.includes(databaseOf(key)));
   const now = member.runtime.now();
   const slow = served.flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);

@@ -23,15 +23,15 @@ import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
 import { instanceOf } from './leader/prepared-tenant.js';
 import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
-import type { TenantRuns } from './leader/tenant-runs.js';
+import type { TenantOperations } from './leader/tenant-operations.js';
 import type { Uploads } from './leader/uploads.js';
-import { BELOW_LEVEL, NOT_AN_ORDER, WRITE_ORDER } from './orders/order-formats.js';
+import { BELOW_LEVEL, NOT_AN_ADMIN_REQUEST, ADMIN_WRITE } from './admin/admin-formats.js';
 import type { DatabaseMember } from './tenant-member.js';
 
 export interface RequestParts {
   readonly queues: TenantQueues;
   readonly onCopies: QueriesOnCopies;
-  readonly runs: TenantRuns;
+  readonly operations: TenantOperations;
   readonly code: MemberCode;
   readonly deploys: Deploys;
   readonly walks: MigrationWalks;
@@ -49,11 +49,11 @@ export class TenantRequests {
   }
 
   call(request: CallRequest, address: TenantAddress, batch: Batch): void {
-    const { queues, runs, deploys } = this.#parts;
+    const { queues, operations, deploys } = this.#parts;
     const first = batch.calls[0] as Call;
     const { question, caller, attempt } = batch;
-    runs.checkLeads(address.group);
-    if (question === 'tenant') return this.#order(request, address, first);
+    operations.checkLeads(address.group);
+    if (question === 'tenant') return this.#adminWrite(request, address, first);
     if (question === 'work' && caller === undefined)
       return queues.write(address, { request: endingOnce(request), task: { kind: 'work', call: first } });
     if (question !== undefined && question !== 'kind') throw notForTenants();
@@ -98,7 +98,7 @@ export class TenantRequests {
 
   #answersStaleAttempt(request: QueryRequest, address: TenantAddress, { attempt }: Batch): boolean {
     if (attempt === undefined) return false;
-    const [{ work }, replica] = [this.#parts.runs, this.#member.replicas.require(address.group)];
+    const [{ work }, replica] = [this.#parts.operations, this.#member.replicas.require(address.group)];
     try {
       work.checkAttempt(instanceOf({ ...address, replica }), attempt);
       return false;
@@ -110,8 +110,8 @@ export class TenantRequests {
 
   /** See `AcceptedParts`. Any release may have set a timer or sent a message, so they need the newest. */
   async admit(group: number, calls: readonly Call[]): Promise<{ count: number; given: MigrationList | undefined }> {
-    const { runs, deploys } = this.#parts;
-    runs.checkLeads(group);
+    const { operations, deploys } = this.#parts;
+    operations.checkLeads(group);
     const newer = deploys.newerFor(ANY_VERSION);
     if (newer !== undefined) deploys.leaveTo(newer, group);
     const refusedAt = calls.findIndex((call) => !this.#canRun('commands', call, newer));
@@ -136,17 +136,17 @@ export class TenantRequests {
       kind: request.isStale ? 'stale' : 'linearizable',
     },
   ): void {
-    const [{ deploys, runs, onCopies }, call] = [this.#parts, calls[0] as Call];
+    const [{ deploys, operations, onCopies }, call] = [this.#parts, calls[0] as Call];
     let newer = deploys.newerFor(version);
     const canRun = this.#canRun('queries', call, newer);
     // A client's stale query asks for any replica as it is.
     if (request.isStale && version < RELEASE_IDS_FROM && canRun) newer = undefined;
     if (newer !== undefined) {
-      runs.checkLeads(address.group);
+      operations.checkLeads(address.group);
       deploys.leaveTo(newer, address.group);
     }
     if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
-    const refusal = runs.stuck.refusalOf(address.key, call);
+    const refusal = operations.stuck.refusalOf(address.key, call);
     if (refusal !== undefined) throw refusal;
     onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given, ...own }, kind);
   }
@@ -171,7 +171,7 @@ export class TenantRequests {
     call: Call,
     newer: NewerRelease | undefined,
   ): Promise<void> {
-    await this.#parts.runs.prepare(address, true);
+    await this.#parts.operations.prepare(address, true);
     const known = request.session && this.#member.replicas.knownResult(address.group, request.session);
     if (known === undefined) await this.#refuse(address.group, 'commands', call, newer);
     else request.answer(known);
@@ -207,17 +207,17 @@ export class TenantRequests {
     return kind;
   }
 
-  #order(request: CallRequest, address: TenantAddress, { args }: Call): void {
+  #adminWrite(request: CallRequest, address: TenantAddress, { args }: Call): void {
     const { uploads, queues } = this.#parts;
-    const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
-    if (order.kind === 'vacuum') return queues.write(address, { request: endingOnce(request), task: order });
-    const { id } = order;
+    const write = decode(ADMIN_WRITE, args, NOT_AN_ADMIN_REQUEST);
+    if (write.kind === 'vacuum') return queues.write(address, { request: endingOnce(request), task: write });
+    const { id } = write;
     const reply = (outcome: boolean | string): void => request.answer(okResult(resultOf([returned(outcome)])));
-    if (order.kind === 'upload') return reply(uploads.add(id, order.offset, order.bytes));
-    const isRestore = order.kind === 'restore';
-    if (isRestore && !this.#parts.runs.work.mayRestore()) return reply(BELOW_LEVEL);
-    const savedWork = isRestore ? uploads.read(order.workId, order.workSize, SAVED_WORK_BYTES_MAX) : undefined;
-    const path = isRestore && savedWork === undefined ? undefined : uploads.take(id, order.size);
+    if (write.kind === 'upload') return reply(uploads.add(id, write.offset, write.bytes));
+    const isRestore = write.kind === 'restore';
+    if (isRestore && !this.#parts.operations.work.mayRestore()) return reply(BELOW_LEVEL);
+    const savedWork = isRestore ? uploads.read(write.workId, write.workSize, SAVED_WORK_BYTES_MAX) : undefined;
+    const path = isRestore && savedWork === undefined ? undefined : uploads.take(id, write.size);
     if (path === undefined) {
       // An earlier attempt may have been applied.
       const answer = (): void => {
@@ -225,16 +225,16 @@ export class TenantRequests {
         if (known === undefined) reply(false);
         else request.answer(known);
       };
-      return void this.#parts.runs.prepare(address, true).then(answer, request.fail);
+      return void this.#parts.operations.prepare(address, true).then(answer, request.fail);
     }
     const ending = endingOnce(request, () => {
       uploads.forget(id);
-      if (isRestore) uploads.forget(order.workId);
+      if (isRestore) uploads.forget(write.workId);
     });
     try {
       queues.write(address, {
         request: ending,
-        task: { kind: 'replace', path, baseline: isRestore ? 0 : order.baseline, savedWork },
+        task: { kind: 'replace', path, baseline: isRestore ? 0 : write.baseline, savedWork },
         given: this.#parts.deploys.newest,
       });
     } catch (error) {

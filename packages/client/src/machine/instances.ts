@@ -41,7 +41,7 @@ import { FOLLOW_RULES, listOf, searchOf } from './listings.js';
 import { migrateAll } from './migrate-all.js';
 import { removalBy } from './removal.js';
 import { patientReader } from './patient-reader.js';
-import { WORK_STATES, workOfMachine, workOrderBy } from './work.js';
+import { WORK_STATES, workOfMachine, retryOrDropBy } from './work.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller extends QueryCaller {
@@ -119,12 +119,12 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
     return settle(await connect(options, ({ caller }) => caller.call(headKey, call, options)));
   }
 
-  function workOrder(name: 'retry' | 'drop'): Instances<M>['retryWork'] {
+  function retryOrDrop(name: 'retry' | 'drop'): Instances<M>['retryWork'] {
     return async (key, id, options = {}) => {
       const headKey = headKeyOf(key, machine);
       checkRules(options, REMOVE_RULES);
       const outcome = await connect(options, ({ parts, caller }) =>
-        caller.order.add(headKey, callOf(name, [id]), options, workOrderBy(parts)),
+        caller.order.add(headKey, callOf(name, [id]), options, retryOrDropBy(parts)),
       );
       return settle(outcome) === true;
     };
@@ -188,8 +188,8 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
         },
       };
     },
-    retryWork: workOrder('retry'),
-    dropWork: workOrder('drop'),
+    retryWork: retryOrDrop('retry'),
+    dropWork: retryOrDrop('drop'),
     async show(key, options = {}) {
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);

@@ -95,7 +95,7 @@ async function* handledWork(
 }
 
 /** Takes one order to retry or drop an item to the leader of its instance. */
-export function workOrderBy({ sender }: CallerParts): Send {
+export function retryOrDropBy({ sender }: CallerParts): Send {
   return async (headKey, calls, options) => {
     const body = encodeBatch({ version: ANY_VERSION, question: 'work', calls });
     try {

@@ -1,4 +1,4 @@
-import { callerPartsOf, ClientCaller, listWork, WORK_STATES, workOrderBy } from '@flotilla/client/internal/machine';
+import { callerPartsOf, ClientCaller, listWork, WORK_STATES, retryOrDropBy } from '@flotilla/client/internal/machine';
 import { headKeyOf } from '@flotilla/protocol/internal';
 import { callOf, jsonFormOf, settle, sizeOf } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
@@ -73,7 +73,7 @@ function orderRoute(order: 'retry' | 'drop', summary: string): Route {
         headKeyOf(key, machine),
         callOf(order, [id]),
         {},
-        workOrderBy(parts),
+        retryOrDropBy(parts),
       );
       return jsonReply({ found: settle(outcome) });
     },

@@ -6,13 +6,13 @@ import { NO_VALUES, type IndexValues } from '../indexes/index-code.js';
 import type { Run } from '../instance/machine-code.js';
 import { type Circumstances, runContext } from '../instance/run-context.js';
 import type { CommandCode } from '../leader/batch-runner.js';
-import { carryOut, type Order, timeOfCommand } from './order-book.js';
+import { carryOut, type Action, timeOfCommand } from './action-recorder.js';
 
 /** A command whose SQL has run. */
 export interface RanCall {
   readonly call: Call;
   readonly outcome: Uint8Array;
-  readonly orders: readonly Order[];
+  readonly actions: readonly Action[];
   /** Set if it has failed because of its tenant, and not by its own fault. A timer or a message then waits. */
   readonly trouble?: FlotillaError | undefined;
 }
@@ -22,7 +22,7 @@ export interface RanBatch {
   readonly calls: readonly RanCall[];
   /** That of its facts. */
   readonly nowMs: number;
-  /** See `RecordedOrders`. */
+  /** See `RecordedActions`. */
   readonly cancelledAfterRun?: ReadonlySet<string> | undefined;
 }
 
@@ -37,7 +37,7 @@ export class ReplayedCode implements CommandCode {
   /** The failed calls whose turn has come. */
   readonly failed: Set<RanCall> = new Set();
 
-  /** @param refusal The error for each command that orders anything */
+  /** @param refusal The error for each command that has an action */
   constructor(machine: AnyMachine, batch: RanBatch, refusal: FlotillaError | undefined) {
     this.#machine = machine;
     this.#batch = batch;
@@ -73,22 +73,22 @@ export class ReplayedCode implements CommandCode {
 
   command(state: InstanceState, _version: number, call: Call, circumstances: Circumstances): Run {
     const ran = this.#records.get(call.args) as RanCall;
-    const { outcome, orders } = ran;
+    const { outcome, actions } = ran;
     if (!isReturned(outcome)) {
       this.failed.add(ran);
       settle(outcome);
     }
-    if (orders.length > 0 && this.#refusal !== undefined) throw this.#refusal;
+    if (actions.length > 0 && this.#refusal !== undefined) throw this.#refusal;
     let id = '';
     const now = timeOfCommand(this.#batch.nowMs, circumstances.dueTimer);
     const post = { ...circumstances.post, newId: () => id };
     const takenByNextTimer = (): number => takenByTimer(id);
-    const { context, actions } = runContext({ ...circumstances, now, post, takenByNextTimer }, this.#machine);
-    for (const order of orders) {
-      ({ id } = order);
-      carryOut(order, context);
+    const { context, actions: done } = runContext({ ...circumstances, now, post, takenByNextTimer }, this.#machine);
+    for (const action of actions) {
+      ({ id } = action);
+      carryOut(action, context);
     }
-    const { timers, outgoing, removesInstance } = actions;
+    const { timers, outgoing, removesInstance } = done;
     const unchanged = { base: state.current, patch: undefined, growth: 0, deleted: undefined, values: undefined };
     return { ...unchanged, outcome, timers, outgoing, removesInstance };
   }

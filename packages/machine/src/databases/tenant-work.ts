@@ -28,13 +28,13 @@ import { checkAttempt } from '../outbox/attempt-fence.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import { EFFECT_PREFIX, isItemId } from '../outbox/outgoing.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
-import { workOrderOf } from '../outbox/work-orders.js';
+import { retryOrDropOf } from '../outbox/retry-or-drop.js';
 import type { RunKind } from '../replica/run-meter.js';
 import { neededBy, suffixesOfKeptTimer } from '../timers/kept-timers.js';
 import { setAside } from '../timers/set-aside.js';
 import { storedTimers } from '../timers/timer-index.js';
 import type { FailedTimerWork, TimersRun } from '../timers/timer-keeper.js';
-import type { OrderFacts } from './order-book.js';
+import type { WorkFacts } from './action-recorder.js';
 import { type RanBatch, type RanCall, ReplayedCode } from './replayed-code.js';
 import { type RestoredWork, restoredWork } from './restored-work.js';
 import { decodeSavedWork } from './saved-work.js';
@@ -107,7 +107,7 @@ export class TenantWork {
   }
 
   /** It reads one key. @param stored The key of the tenant's record */
-  factsOf(store: KvStore, stored: string, database: string): OrderFacts {
+  factsOf(store: KvStore, stored: string, database: string): WorkFacts {
     const head = workHeadIn(store, stored);
     const nowMs = timeAfter(head.timeMs, this.#parts.clock.nowMs());
     return {
@@ -125,9 +125,9 @@ export class TenantWork {
    */
   correctedFacts(
     { store, address }: StoredInstance,
-    facts: OrderFacts,
+    facts: WorkFacts,
     guesses: ReadonlyMap<string, boolean>,
-  ): OrderFacts | undefined {
+  ): WorkFacts | undefined {
     let effects: ReadonlySet<string> | undefined;
     const effectIds = (): ReadonlySet<string> => (effects ??= effectsIn(store, address.stored));
     const has = (suffix: string): boolean => store.latest(keyWithSuffix(address.stored, suffix)) !== undefined;
@@ -237,13 +237,13 @@ export class TenantWork {
   #replay<T>(tenant: StoredInstance, batch: RanBatch, run: (plan: Plan, code: ReplayedCode) => T): Replayed<T> {
     const { groups, level, outboxCount } = this.#parts;
     const { group, address } = tenant;
-    const early = batch.calls.some(({ orders }) => orders.length > 0)
+    const early = batch.calls.some(({ actions }) => actions.length > 0)
       ? level.demand(FeatureLevel.databases)
       : undefined;
     if (isFlotillaError(early, 'NotReady')) throw early;
     const code = new ReplayedCode(this.#machines.get(address.machine) as AnyMachine, batch, early);
     const isCreated = batch.calls.some(({ outcome }) => isReturned(outcome));
-    const setsTimers = batch.calls.some(({ orders }) => orders.some(({ method }) => method === 'schedule'));
+    const setsTimers = batch.calls.some(({ actions }) => actions.some(({ method }) => method === 'schedule'));
     const outbox = outboxOf(pipelineOf(tenant, isCreated, setsTimers ? batch.nowMs : 0));
     const { changes } = outbox;
     const plan: Plan = {
@@ -283,8 +283,8 @@ export class TenantWork {
   }
 
   /** Retries or drops an item for an operator. The result tells whether it was found. */
-  order(tenant: StoredInstance, call: Call): WorkChange<boolean> {
-    const [carryOut, nowMs] = [workOrderOf(call), this.#parts.clock.nowMs()];
+  retryOrDrop(tenant: StoredInstance, call: Call): WorkChange<boolean> {
+    const [carryOut, nowMs] = [retryOrDropOf(call), this.#parts.clock.nowMs()];
     return this.editorOf(tenant)((outbox) => carryOut({ outbox, nowMs, newId: this.#newItemId }));
   }
 

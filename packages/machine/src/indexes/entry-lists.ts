@@ -33,7 +33,7 @@ export interface Indexed {
 export const NOT_INDEXED: Indexed = { list: new Uint8Array(0), signatures: '', gaps: new Map() };
 
 /** One state whose list is wanted. */
-export interface ListOrder {
+export interface ListSpec {
   readonly machine: string;
   readonly code: MachineCode;
   readonly plan: IndexPlan;
@@ -68,10 +68,10 @@ export class EntryLists {
   }
 
   /** Never fails. It returns a promise only if it has to ask. */
-  listOf(order: ListOrder): Indexed | Promise<Indexed> {
-    const { machine, code, plan, state, isPaused } = order;
+  listOf(spec: ListSpec): Indexed | Promise<Indexed> {
+    const { machine, code, plan, state, isPaused } = spec;
     if (plan.locations.length === 0) return NOT_INDEXED;
-    const known = state.current.version === plan.version ? order.values : undefined;
+    const known = state.current.version === plan.version ? spec.values : undefined;
     const hasOwn = plan.locations.some(({ holders }) => holders === undefined);
     const { values, failures } = known ?? (hasOwn ? code.indexValuesOf(plan.version, state) : NO_VALUES);
     const found = new Map<PlannedLocation, readonly string[] | Gap>();
@@ -82,10 +82,10 @@ export class EntryLists {
       else
         found.set(
           location,
-          values.get(location.index) ?? declaredBefore(order, location) ?? gapOf(failures.get(location.index)),
+          values.get(location.index) ?? declaredBefore(spec, location) ?? gapOf(failures.get(location.index)),
         );
     }
-    if (foreign.length === 0) return listFrom(order, found);
+    if (foreign.length === 0) return listFrom(spec, found);
     const encoded = encodeState(state.current);
     const asked = [...Map.groupBy(foreign, ({ holders }) => String(holders)).values()].map(async (locations) => {
       const results = encoded && (await this.#ask(machine, locations, encoded));
@@ -95,7 +95,7 @@ export class EntryLists {
           encoded === undefined ? TOO_LARGE : results === undefined ? UNANSWERED : valuesIn(results[at]),
         );
     });
-    return Promise.all(asked).then(() => listFrom(order, found));
+    return Promise.all(asked).then(() => listFrom(spec, found));
   }
 
   /** @param locations They have the same holders */
@@ -127,7 +127,7 @@ export function checkNoPassingGap({ gaps }: Indexed): void {
 
 /** If a state cannot be migrated, the function of its own version serves, provided that it has the same revision. */
 function declaredBefore(
-  { code, plan, state }: ListOrder,
+  { code, plan, state }: ListSpec,
   { index, indexVersion }: PlannedLocation,
 ): readonly string[] | undefined {
   const { version } = state.current;
@@ -149,7 +149,7 @@ function valuesIn(result: Result): readonly string[] | Gap {
 }
 
 function listFrom(
-  { plan, spareBytes = 0 }: ListOrder,
+  { plan, spareBytes = 0 }: ListSpec,
   found: ReadonlyMap<PlannedLocation, readonly string[] | Gap>,
 ): Indexed {
   const lines: string[] = [];

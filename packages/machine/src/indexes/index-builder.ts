@@ -14,7 +14,7 @@ import { type IndexPlan, type PlannedLocation, signaturesOf } from './index-plan
 import type { InstanceWalks, Visited, Walk } from './instance-walks.js';
 
 /** The indexes that one group should have for one machine. */
-export interface BuildOrder extends Walk {
+export interface BuildSpec extends Walk {
   readonly code: MachineCode;
   /** That in which commands run. */
   readonly version: number;
@@ -31,7 +31,7 @@ interface BuilderParts {
   readonly proposer: Proposer;
   /** Above 1, and that of no other build. */
   readonly id: number;
-  /** Whether the plan of the order is still that of the members. */
+  /** Whether the plan of the spec is still that of the members. */
   readonly isCurrent: () => boolean;
   /** Whether the quota leaves room for more entries. */
   readonly hasRoom: (entries: EntriesUse) => boolean;
@@ -50,7 +50,7 @@ export class IndexBuilder {
   readonly gaps: Map<PlannedLocation, Gap & { readonly key: string | undefined }> = new Map();
   /** The instances that the present walk has looked at, in vShards that lack a mark. */
   visited = 0;
-  readonly #order: BuildOrder;
+  readonly #spec: BuildSpec;
   readonly #parts: BuilderParts;
   readonly #builds: IndexBuilds;
   /** The locations that each vShard lacks for a gap. */
@@ -59,14 +59,14 @@ export class IndexBuilder {
   readonly #outdated = new Set<string>();
   #doubted: Example | undefined;
 
-  constructor(order: BuildOrder, parts: BuilderParts) {
-    this.#order = order;
+  constructor(spec: BuildSpec, parts: BuilderParts) {
+    this.#spec = spec;
     this.#parts = parts;
-    this.#builds = new IndexBuilds(order.store, order.machine);
+    this.#builds = new IndexBuilds(spec.store, spec.machine);
   }
 
   /** The vShards in which the log says that there is something to build. */
-  static unfinished({ store, machine, plan, vshards }: BuildOrder): readonly number[] {
+  static unfinished({ store, machine, plan, vshards }: BuildSpec): readonly number[] {
     const builds = new IndexBuilds(store, machine);
     if (plan.locations.length === 0) return builds.hasAny ? vshards : [];
     return vshards.filter((vshard) => !builds.isFinished(vshard, plan.locations));
@@ -77,8 +77,8 @@ export class IndexBuilder {
    * finds a difference.
    */
   async run(isChecked: boolean): Promise<void> {
-    const { plan, vshards: all } = this.#order;
-    const unfinished = IndexBuilder.unfinished(this.#order);
+    const { plan, vshards: all } = this.#spec;
+    const unfinished = IndexBuilder.unfinished(this.#spec);
     if (unfinished.length === 0 && (plan.locations.length === 0 || (await this.#walk(all, false)))) return;
     let vshards = isChecked && unfinished.length > 0 ? unfinished : all;
     for (; ; vshards = all) {
@@ -97,7 +97,7 @@ export class IndexBuilder {
   #endOf(vshard: number): Pick<BuildStep, 'indexes' | 'outdated'> {
     const incomplete = [...(this.#incomplete.get(vshard) ?? [])];
     const kept = incomplete.filter((location) => this.#builds.mayLackImported(location, vshard));
-    const indexes = this.#order.plan.locations.filter(
+    const indexes = this.#spec.plan.locations.filter(
       (location) => kept.includes(location) || !incomplete.includes(location),
     );
     return { indexes, outdated: kept.map(({ name }) => name) };
@@ -109,8 +109,8 @@ export class IndexBuilder {
     this.visited = 0;
     this.#doubted = undefined;
     const isOver = (): boolean => this.#doubted !== undefined || !isCurrent();
-    const only = vshards === this.#order.vshards ? undefined : new Set(vshards);
-    await walks.visitAll({ ...this.#order, only, isOver }, (instance) => this.#visit(instance, mayWrite));
+    const only = vshards === this.#spec.vshards ? undefined : new Set(vshards);
+    await walks.visitAll({ ...this.#spec, only, isOver }, (instance) => this.#visit(instance, mayWrite));
     const doubted = this.#doubted as Example | undefined;
     // The entries may be those of another member's code. They must then stay, and this member needs its own.
     if (doubted !== undefined) await doubt(doubted);
@@ -119,7 +119,7 @@ export class IndexBuilder {
   }
 
   #visit(instance: Visited, mayWrite: boolean): Promise<void> | undefined {
-    const { machine, code, plan, store, version } = this.#order;
+    const { machine, code, plan, store, version } = this.#spec;
     const { state, address } = instance;
     if (lacksEntries(store, address.stored)) return this.#clear(instance);
     const vshard = vshardOfKey(address.key);
@@ -154,7 +154,7 @@ export class IndexBuilder {
 
   /** Without a list, the instance costs its vShard all marks. The next build then writes all of its entries. */
   async #clear({ address, state }: Visited): Promise<void> {
-    const { group, store, plan } = this.#order;
+    const { group, store, plan } = this.#spec;
     await this.#parts.proposer.migrate(group, store, address, state.current.version, {
       ...plan,
       locations: [],
@@ -165,12 +165,12 @@ export class IndexBuilder {
   /** A write would cost the vShard a location that it has, so it lacks the new ones instead. */
   #keepAsItIs(instance: Visited, { gaps }: Indexed, built: readonly PlannedLocation[]): undefined {
     const [gap] = gaps.values();
-    const lacking = this.#order.plan.locations.filter((location) => !built.includes(location));
+    const lacking = this.#spec.plan.locations.filter((location) => !built.includes(location));
     this.#noteGaps(instance, new Map(lacking.map((location) => [location, gaps.get(location) ?? (gap as Gap)])));
   }
 
   async #write(instance: Visited, { list, gaps }: Indexed, built: readonly PlannedLocation[]): Promise<void> {
-    const { group, store, plan, version, code } = this.#order;
+    const { group, store, plan, version, code } = this.#spec;
     // An imported instance gets its entries for as long as a command would.
     const searched = plan.locations.filter((location) =>
       this.#builds.isBuilt(location, vshardOfKey(instance.address.key)),
@@ -199,7 +199,7 @@ export class IndexBuilder {
   }
 
   #log(step: Omit<BuildStep, 'id'>): Promise<void> {
-    const { group, machine } = this.#order;
+    const { group, machine } = this.#spec;
     const { proposer, id } = this.#parts;
     const address = addressOf(utf8Encode(headKeyOf(tagOfVshard(step.vshards[0] as number), machine)));
     return proposer.logBuildStep(group, address, { id, ...step });

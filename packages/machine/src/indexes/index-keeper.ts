@@ -10,7 +10,7 @@ import type { Proposer } from '../leader/proposer.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { EntryLists } from './entry-lists.js';
-import { type BuildOrder, IndexBuilder } from './index-builder.js';
+import { type BuildSpec, IndexBuilder } from './index-builder.js';
 import { IndexBuilds } from './index-builds.js';
 import type { IndexVersions } from './index-versions.js';
 import { type IndexFailurePrinter, publicReasonOf } from './index-failure.js';
@@ -108,10 +108,10 @@ export class IndexKeeper {
       return this.#rest(progress, store, checkedFor);
     const vshards = leadership.leads(group) ? vshardsByGroup(node.routing()).get(group) : undefined;
     if (vshards === undefined) return;
-    const order = { group, store, machine, code, version, plan, vshards };
-    if (isChecked && IndexBuilder.unfinished(order).length === 0) return this.#rest(progress, store, checkedFor);
+    const spec = { group, store, machine, code, version, plan, vshards };
+    if (isChecked && IndexBuilder.unfinished(spec).length === 0) return this.#rest(progress, store, checkedFor);
     void indexVersions.of(machine)?.whenSettled();
-    if (indexVersions.of(machine)?.isSettled !== false) void this.#build(order, progress, isChecked);
+    if (indexVersions.of(machine)?.isSettled !== false) void this.#build(spec, progress, isChecked);
   }
 
   /** Changes with each start of a member, since that one may have led a group with other code before. */
@@ -128,26 +128,26 @@ export class IndexKeeper {
     });
   }
 
-  async #build(order: BuildOrder, progress: Progress, isChecked: boolean): Promise<void> {
+  async #build(spec: BuildSpec, progress: Progress, isChecked: boolean): Promise<void> {
     const { node, runtime } = this.#parts;
-    const checkedFor = this.#codeOfMembers(order.machine, order.version, order.plan);
+    const checkedFor = this.#codeOfMembers(spec.machine, spec.version, spec.plan);
     let pauseMs: number;
     progress.nextLookAt = Infinity;
     this.#running++;
     try {
       // A new leader may still be replaying its log.
-      await node.readIndex(order.group);
-      await this.#checkMembersAgree(order);
-      const builder = (progress.builder = this.#builderOf(order));
+      await node.readIndex(spec.group);
+      await this.#checkMembersAgree(spec);
+      const builder = (progress.builder = this.#builderOf(spec));
       await builder.run(isChecked);
       progress.checkedFor = checkedFor;
-      progress.obstacles = this.#obstaclesOf(order.machine, builder);
+      progress.obstacles = this.#obstaclesOf(spec.machine, builder);
       pauseMs = builder.gaps.size > 0 ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     } catch (error) {
       const failure = toFlotillaError(error);
       const reason = failure.code === 'NotReady' ? reasonOf(failure) : `its build has met ${failure.code}`;
       const lasts = failure.code === 'QuotaExceeded';
-      progress.obstacles = new Map(order.plan.locations.map(({ name }) => [name, { reason, lasts }]));
+      progress.obstacles = new Map(spec.plan.locations.map(({ name }) => [name, { reason, lasts }]));
       pauseMs = lasts ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     }
     progress.builder = undefined;
@@ -155,10 +155,10 @@ export class IndexKeeper {
     if (--this.#running === 0) this.check();
   }
 
-  #builderOf(order: BuildOrder): IndexBuilder {
+  #builderOf(spec: BuildSpec): IndexBuilder {
     const { runtime, groups, instanceWalks, lists, indexVersions, proposerFor } = this.#parts;
-    const { group, machine, version, plan } = order;
-    return new IndexBuilder(order, {
+    const { group, machine, version, plan } = spec;
+    return new IndexBuilder(spec, {
       walks: instanceWalks,
       lists,
       proposer: proposerFor(group),
@@ -174,7 +174,7 @@ export class IndexKeeper {
   }
 
   /** Below cluster level 8, leaders with different indexes would undo each other's builds. */
-  async #checkMembersAgree({ machine, version, plan }: BuildOrder): Promise<void> {
+  async #checkMembersAgree({ machine, version, plan }: BuildSpec): Promise<void> {
     const { node, indexVersions, memberIndexes } = this.#parts;
     if (indexVersions.of(machine) !== undefined) return;
     const members = await memberIndexes.ofLiveMembers(machine);

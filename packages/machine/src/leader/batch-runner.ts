@@ -106,7 +106,7 @@ export interface Plan {
   readonly keepsFailedCommands: boolean;
   /** Set if the commands have run already, so that their batch cannot end early. It hears of each that counts. */
   readonly replayed?: (call: Call) => void;
-  /** See `RecordedOrders`. Their `cancel` has assumed that those timers are gone, so none may follow a kept one. */
+  /** See `RecordedActions`. Their `cancel` has assumed that those timers are gone, so none may follow a kept one. */
   readonly cancelledAfterRun?: ReadonlySet<string> | undefined;
 }
 

@@ -25,7 +25,7 @@ import type { ReceivedBatch } from '../instance/received-batch.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
-import { workOrderOf } from '../outbox/work-orders.js';
+import { retryOrDropOf } from '../outbox/retry-or-drop.js';
 import type { CodeChoice } from '../replica/code-choice.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
@@ -98,13 +98,13 @@ export class Proposer {
     yield* this.#entries.forRequest(request, store, address, run, forCaller);
   }
 
-  /** The change for a removal, or for an operator's order. No grant of a token allows these. */
+  /** The change for a removal, or for an operator's retry or drop. No grant of a token allows these. */
   #withoutCode({ calls, caller, question, attempt }: ReceivedBatch): Change<Reply> | undefined {
     const call = calls[0] as Call;
     if (caller !== undefined || attempt !== undefined) return undefined;
     if (question !== 'work')
       return call.name === REMOVAL.name ? (pipeline) => removal(this.#outboxOf(pipeline).changes) : undefined;
-    const carryOut = workOrderOf(call);
+    const carryOut = retryOrDropOf(call);
     const parts = { nowMs: this.#parts.clock.nowMs(), newId: this.#newItemId };
     const outboxOf = this.#outboxOf;
     return function* (pipeline) {

@@ -31,7 +31,7 @@ import { KEY_BYTES } from './outgoing.js';
 import type { StoredItem } from './proposed-outbox.js';
 import { decodeReceipt, encodeReceipt, type Receipt } from './receipt-format.js';
 import type { Recorder } from './recorder.js';
-import { DROPPED } from './work-orders.js';
+import { DROPPED } from './retry-or-drop.js';
 
 /** An offer ends with this many messages, or bytes. The timers for all their refusals fit into one entry. */
 const MESSAGES_MAX = 64;

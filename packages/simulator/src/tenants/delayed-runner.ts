@@ -2,13 +2,13 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { StartedRunner } from '@flotilla/sqlite-engine/internal/temporary';
 import type {
-  LoadOrder,
+  LoadSpec,
   Run,
-  RunOrder,
+  RunSpec,
   RunWatch,
   TenantCode,
   TenantRunner,
-  VacuumOrder,
+  VacuumSpec,
 } from '@flotilla/tenants/internal';
 
 /** The share of the pauses that may take up to each time (virtual ms). The longest outlast an election. */
@@ -40,18 +40,18 @@ export class DelayedRunner implements TenantRunner {
   }
 
   /** As with a thread, the file may still change after the last check of the watch. */
-  async run(order: RunOrder, watch?: RunWatch): Promise<Run> {
+  async run(spec: RunSpec, watch?: RunWatch): Promise<Run> {
     watch?.checkBeforeRun();
-    return await this.#begin(() => this.#inner.run({ ...order, paths: this.#realPathsOf(order) }));
+    return await this.#begin(() => this.#inner.run({ ...spec, paths: this.#realPathsOf(spec) }));
   }
 
-  load(order: LoadOrder | VacuumOrder): Promise<Run> {
+  load(spec: LoadSpec | VacuumSpec): Promise<Run> {
     const real =
-      'paths' in order ? { ...order, paths: this.#realPathsOf(order) } : { ...order, path: this.#prefix + order.path };
+      'paths' in spec ? { ...spec, paths: this.#realPathsOf(spec) } : { ...spec, path: this.#prefix + spec.path };
     return this.#begin(() => this.#inner.load(real));
   }
 
-  #realPathsOf({ paths: { folder, file, checksums } }: Pick<RunOrder, 'paths'>): RunOrder['paths'] {
+  #realPathsOf({ paths: { folder, file, checksums } }: Pick<RunSpec, 'paths'>): RunSpec['paths'] {
     return { folder: this.#prefix + folder, file: this.#prefix + file, checksums: this.#prefix + checksums };
   }
 

@@ -11,7 +11,7 @@ import {
   PAGE_BYTES,
   PageChecksums,
   type Run,
-  type RunOrder,
+  type RunSpec,
   SMALL_PAGES_MAX,
   type TenantCode,
   type TenantRunner,
@@ -50,7 +50,7 @@ export class ModelRunner implements TenantRunner {
     this.#sawWrongFile = sawWrongFile;
   }
 
-  async run({ kind, key, paths, record, requests }: RunOrder): Promise<Run> {
+  async run({ kind, key, paths, record, requests }: RunSpec): Promise<Run> {
     const before = record ?? NO_FILE;
     const old = readOrZeros(this.#disk.open(paths.file), 0, new Uint8Array(before.pages * PAGE_BYTES));
     const checksums = new PageChecksums();

@@ -1,4 +1,4 @@
-// The objects that a command or a query holds.
+// Calls a command or a query with its `db`.
 import { checkOptions, check, FLAG, invalidArgument } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
@@ -11,7 +11,15 @@ import type {
   Statement,
   StatementOptions,
 } from '../database-api.js';
-import type { Executed, FunctionRun, Method, RunOptions } from './function-run.js';
+import {
+  CallStatements,
+  type CallTarget,
+  type CommandWrites,
+  type Executed,
+  type Method,
+  type RunOptions,
+} from './call-statements.js';
+import { checkSynchronous } from './synchronous.js';
 
 const OPTION_RULES = {
   readBigInts: FLAG,
@@ -22,17 +30,29 @@ const OPTION_RULES = {
 const OPTION_NAMES = Object.keys(OPTION_RULES) as (keyof RunOptions)[];
 const DEFAULT_OPTIONS: RunOptions = { ...DEFAULT_NAME_RULES, readBigInts: false, returnArrays: false };
 
+/** Runs a function of the program on the database. Without `writes` it is a query, and may not write. */
+export function runFunction<T>(database: CallTarget, call: (db: Database) => T, writes?: CommandWrites): T {
+  const run = new CallStatements(database, writes);
+  try {
+    const result = checkSynchronous(call(databaseOf(run)), 'a command or a query');
+    run.finish();
+    return result;
+  } finally {
+    run.end();
+  }
+}
+
 /** Its functions need no `this`, so a program may take them from it. */
-export function databaseOf(run: FunctionRun): Database {
+function databaseOf(run: CallStatements): Database {
   const prepare = <Row>(sql: string, options?: StatementOptions): Statement<Row> =>
     new StatementHandle(run, sql, options);
   return {
     now: Math.floor(systemRuntime.wallClock()),
-    schedule: cannotOrder,
-    cancel: cannotOrder,
-    effect: cannotOrder,
-    send: cannotOrder,
-    remove: cannotOrder,
+    schedule: onlyInCommands,
+    cancel: onlyInCommands,
+    effect: onlyInCommands,
+    send: onlyInCommands,
+    remove: onlyInCommands,
     prepare,
     exec(script, ...values: unknown[]) {
       run.checkSql(script);
@@ -44,8 +64,8 @@ export function databaseOf(run: FunctionRun): Database {
   };
 }
 
-function cannotOrder(): never {
-  throw invalidArgument('db', 'only the command of a tenant can schedule, cancel, order an effect, send or remove');
+function onlyInCommands(): never {
+  throw invalidArgument('db', 'only the command of a tenant can schedule, cancel, start an effect, send or remove');
 }
 
 /** The parameters would be NULL. Without any, further arguments do no harm, as in `scripts.forEach(db.exec)`. */
@@ -59,10 +79,10 @@ function checkNoParameters(script: string): void {
 
 class StatementHandle<Row> implements Statement<Row> {
   readonly sourceSQL: string;
-  readonly #run: FunctionRun;
+  readonly #run: CallStatements;
   #options: RunOptions = DEFAULT_OPTIONS;
 
-  constructor(run: FunctionRun, sql: string, options: StatementOptions | undefined) {
+  constructor(run: CallStatements, sql: string, options: StatementOptions | undefined) {
     run.checkSql(sql);
     checkOptions(options, OPTION_RULES);
     run.compile(sql);

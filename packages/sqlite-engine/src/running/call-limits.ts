@@ -14,7 +14,7 @@ const BACKFILL_FACTOR = 5;
 const stoppedInShared = new WeakMap<Call, Error>();
 
 interface Limits {
-  /** See `RunOrder`. */
+  /** See `RunSpec`. */
   readonly recursionMs: number;
   readonly isInterrupted: (() => boolean) | undefined;
   /** Undefined for a query. */

@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type MigrationOrder, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
+import { type MigrationChoice, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { IN_MEMORY } from '../connection/node-sqlite.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
@@ -10,14 +10,14 @@ import type { TenantMigrations } from './tenant-migrations.js';
 export function migratedInMemory(
   migrations: TenantMigrations,
   key: string | undefined,
-  order?: MigrationOrder,
+  choice?: MigrationChoice,
 ): PlainConnection {
   const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
   connection.checksRecursion = true;
   try {
     addExactMath(connection.native);
     connection.ownScript('PRAGMA foreign_keys = ON');
-    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key), order);
+    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key), choice);
     return connection;
   } catch (error) {
     connection.close();

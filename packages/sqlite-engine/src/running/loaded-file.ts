@@ -7,12 +7,12 @@ import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
 import {
   type ChangedFile,
   damagedTenant,
-  type LoadOrder,
-  type MigrationOrder,
+  type LoadSpec,
+  type MigrationChoice,
   NO_FILE,
   noSpace,
   PAGE_BYTES,
-  type VacuumOrder,
+  type VacuumSpec,
 } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { isDamage, openNative, resultCodeOf } from '../connection/node-sqlite.js';
@@ -29,14 +29,14 @@ import type { TenantMigrations } from './tenant-migrations.js';
  * @throws {FlotillaError} InvalidArgument, InvalidConfig, QuotaExceeded, StorageFailed
  */
 export function loadFile(
-  { path, baseline, limit, ...order }: LoadOrder,
+  { path, baseline, limit, ...spec }: LoadSpec,
   migrations: TenantMigrations,
   target: string,
 ): ChangedFile & Disposable {
   try {
     prepareUpload(path, (connection) => {
-      migrations.adopt(connection, baseline, order);
-      migrate(connection, migrations, order);
+      migrations.adopt(connection, baseline, spec);
+      migrate(connection, migrations, spec);
     });
   } finally {
     for (const each of [`${path}-wal`, `${path}-journal`]) removeFile(each);
@@ -53,7 +53,7 @@ export function loadFile(
  *
  * @throws {FlotillaError} QuotaExceeded, StorageCorrupt, StorageFailed
  */
-export function vacuumFile({ key, paths, record }: VacuumOrder, target: string): ChangedFile & Disposable {
+export function vacuumFile({ key, paths, record }: VacuumSpec, target: string): ChangedFile & Disposable {
   const damaged = (reason: string): Error => damagedTenant(key, paths.file, reason);
   using source = openToRead(paths.file);
   const checksums = checksumsOf(source, record.pages);
@@ -91,10 +91,10 @@ function rebuilt(source: DiskFile, target: string, checks: SourceChecks): Change
 }
 
 /** A file that cannot be migrated must not take the place of one that works. */
-function migrate(connection: PlainConnection, migrations: TenantMigrations, order: MigrationOrder): void {
+function migrate(connection: PlainConnection, migrations: TenantMigrations, spec: MigrationChoice): void {
   try {
     connection.ownScript('PRAGMA ignore_check_constraints = OFF');
-    migrations.run(connection, 'the file', order);
+    migrations.run(connection, 'the file', spec);
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidConfig')) throw error;
     throw unusable(

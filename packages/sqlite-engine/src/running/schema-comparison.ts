@@ -5,7 +5,7 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import {
   compareHistory,
   type MigrationScript,
-  type RunOrder,
+  type RunSpec,
   SCHEMAS_DIFFER,
   tenantName,
 } from '@flotilla/tenants/internal';
@@ -21,17 +21,17 @@ const NAMED_MAX = 3;
 /**
  * Migrates the copy of a tenant, and compares it with a new tenant.
  *
- * @param deployed See `RunOrder`
+ * @param deployed See `RunSpec`
  * @throws {FlotillaError} InvalidConfig, with the key `SCHEMAS_DIFFER` if the migrations have run
  */
 export function migrateAndCompare(
   connection: PlainConnection,
   migrations: TenantMigrations,
-  order: Pick<RunOrder, 'key' | 'reverted'>,
+  spec: Pick<RunSpec, 'key' | 'reverted'>,
   deployed: readonly string[],
 ): void {
   const before = { parts: schemaPartsOf(connection), history: historyOf(connection) };
-  migrations.run(connection, tenantName(order.key), order);
+  migrations.run(connection, tenantName(spec.key), spec);
   const [old, fresh] = [schemaPartsOf(connection), partsAfter(migrations, migrations.own.migrations) as SchemaParts];
   const differences = [];
   let differing = [...fresh].filter(([title, { definition }]) => old.get(title)?.definition !== definition);
@@ -64,7 +64,7 @@ export function migrateAndCompare(
   for (const title of new Map(kept).keys()) differences.push(`would keep ${title}`);
   if (differences.length === 0) return;
   const more = differences.length > NAMED_MAX ? `, and differ in ${differences.length - NAMED_MAX} more ways` : '';
-  throw invalidConfig(SCHEMAS_DIFFER, `${tenantName(order.key)} ${differences.slice(0, NAMED_MAX).join(', ')}${more}`);
+  throw invalidConfig(SCHEMAS_DIFFER, `${tenantName(spec.key)} ${differences.slice(0, NAMED_MAX).join(', ')}${more}`);
 }
 
 /** Whether a part restricts the rows of a table that a new tenant has too. */

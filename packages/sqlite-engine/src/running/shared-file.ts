@@ -18,7 +18,7 @@ import {
   PAGE_BYTES,
   PageChecksums,
   readPages,
-  type RunOrder,
+  type RunSpec,
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
@@ -48,7 +48,7 @@ const [ROLLBACK_JOURNAL, UTF_8] = [0x0101, 1];
 const SCHEMAS_MAX = 1_000;
 const NO_REMAINS: ReadonlyMap<number, number> = new Map();
 
-type Tenant = Pick<RunOrder, 'key' | 'paths'>;
+type Tenant = Pick<RunSpec, 'key' | 'paths'>;
 
 /** A scratch file on which small tenants run, one after the other. */
 export class SharedFile implements Disposable {
@@ -106,7 +106,7 @@ export class SharedFile implements Disposable {
    *
    * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
    */
-  load({ key, paths, kind }: Tenant & Pick<RunOrder, 'kind'>, shape: FileShape, pagesMax: number): boolean {
+  load({ key, paths, kind }: Tenant & Pick<RunSpec, 'kind'>, shape: FileShape, pagesMax: number): boolean {
     const { connection } = this;
     invariant(!connection.native.isTransaction && !this.isSpent, 'a tenant is loaded between the runs of others');
     this.#reading?.return();

@@ -4,7 +4,7 @@ import { temporaryFolder } from '@flotilla/fleet';
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { nodeDisk } from '@flotilla/storage-node/internal';
-import { type RunOrder, writePages } from '@flotilla/tenants/internal';
+import { type RunSpec, writePages } from '@flotilla/tenants/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Database } from '../database-api.js';
@@ -30,18 +30,18 @@ const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTO
 function tenantsIn(folder: string, isShared: boolean) {
   const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
   const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, systemRuntime);
-  const records = new Map<string, RunOrder['record']>();
+  const records = new Map<string, RunSpec['record']>();
   const disk = nodeDisk(folder, () => Promise.resolve());
   const fileOf = (key: string): string => `${folder}/${key}-${isShared}.sqlite`;
   let version = 0;
-  function call(key: string, kind: RunOrder['kind'], statements: string[]): unknown {
+  function call(key: string, kind: RunSpec['kind'], statements: string[]): unknown {
     const [record, paths] = [records.get(key), { folder, file: fileOf(key), checksums: `${fileOf(key)}.sums` }];
     const limit = { pages: 10_000, quota: 'tenant', pagesAfterDelete: 10_000 } as const;
     const requests = [{ caller: undefined, calls: [callOf('runAll', [statements])] }];
     // A migration needs a connection of its own. Another schema keeps one refusal from sparing the later calls.
     const mustMigrate = record === undefined || !isShared;
-    const order = { kind, key, paths, record, mustMigrate, version: ++version, limit, requests };
-    using run = engine.run({ ...order, growthPagesMax: 10_000, recursionMs: Infinity });
+    const spec = { kind, key, paths, record, mustMigrate, version: ++version, limit, requests };
+    using run = engine.run({ ...spec, growthPagesMax: 10_000, recursionMs: Infinity });
     const chunks = run.first === undefined ? [] : [run.first];
     while (chunks.length > 0 && chunks.at(-1)!.after === undefined) chunks.push(run.nextChunk());
     const after = chunks.at(-1)?.after;

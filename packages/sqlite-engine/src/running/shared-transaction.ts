@@ -47,12 +47,12 @@ export function runTogether(
 
 /** @throws what the command throws, unless there is nothing to undo */
 function outcomeOf(connection: PlainConnection, commands: SqlFunctions, call: TenantCall): Uint8Array {
-  const writes = new TenantWrites(connection, 'shared', call.orders?.book);
+  const writes = new TenantWrites(connection, 'shared', call.actions?.recorder);
   try {
     return returned(runFunctionOf(connection, commands, call, writes));
   } catch (error) {
     if (writes.hasTried || connection.failure !== undefined) throw error;
-    writes.undoOrders();
+    writes.undoActions();
     return failureOutcome(error, call.caller);
   }
 }

@@ -1,7 +1,7 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
-import type { CommandOrigin, OrderBook } from '@flotilla/machine/internal';
+import type { CommandOrigin, ActionRecorder } from '@flotilla/machine/internal';
 import { decodeValue, failureOutcome, returned, thrownBy } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import {
@@ -11,11 +11,11 @@ import {
   publicKeyOf,
   PURGE_FULL_TEXT,
   READ_ROWS,
-  type RunOrder,
+  type RunSpec,
   type SizeLimit,
 } from '@flotilla/tenants/internal';
-import type { RunTarget } from '../commands/function-run.js';
-import { runFunction } from '../commands/run-function.js';
+import type { CallTarget } from '../commands/call-statements.js';
+import { runFunction } from '../commands/database-handle.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import type { Database, SqlFunctions } from '../database-api.js';
@@ -45,7 +45,7 @@ export interface TenantCall {
   readonly key: string;
   readonly caller: string | undefined;
   readonly call: Call;
-  /** See `RunOrder`. */
+  /** See `RunSpec`. */
   readonly recursionMs: number;
   /** Called when it begins to run. The result tells whether it must stop. */
   readonly begin?: () => () => boolean;
@@ -53,9 +53,9 @@ export interface TenantCall {
   readonly end?: (thrown: unknown) => void;
   /** For a query: `db.now`. */
   readonly nowMs: number;
-  /** For a command. Without a book, it can order nothing. */
-  readonly orders?:
-    | { readonly book: OrderBook; readonly index: number; readonly origin?: CommandOrigin | undefined }
+  /** For a command. Without a recorder, it can have no timers, effects and messages. */
+  readonly actions?:
+    | { readonly recorder: ActionRecorder; readonly index: number; readonly origin?: CommandOrigin | undefined }
     | undefined;
   /** Called whenever the function reads `db.caller`. */
   readonly readsCaller?: (() => void) | undefined;
@@ -68,7 +68,7 @@ export function runCommand(
   given: TenantCall,
   limit: SizeLimit,
 ): Uint8Array {
-  const writes = new TenantWrites(connection, 'own', given.orders?.book);
+  const writes = new TenantWrites(connection, 'own', given.actions?.recorder);
   connection.own('BEGIN');
   try {
     const before = pagesNearLimit(connection, limit);
@@ -83,7 +83,7 @@ export function runCommand(
     if (connection.failure !== undefined) throw connection.failure;
     if (connection.native.isTransaction) connection.own('ROLLBACK');
     if (writes.hasChangedSchema) connection.forgetSchema();
-    writes.undoOrders();
+    writes.undoActions();
     return failureOutcome(error, given.caller);
   }
 }
@@ -102,7 +102,7 @@ export function runQuery(connection: PlainConnection, queries: SqlFunctions, giv
 export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
-  { key, caller, call, recursionMs, begin, end, readsCaller, nowMs, orders }: TenantCall,
+  { key, caller, call, recursionMs, begin, end, readsCaller, nowMs, actions }: TenantCall,
   writes: TenantWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
@@ -114,7 +114,7 @@ export function runFunctionOf(
     Object.assign(
       db,
       { key: publicKeyOf(key) ?? undefined, caller, now: nowMs },
-      orders?.book.begin(orders.index, orders.origin),
+      actions?.recorder.begin(actions.index, actions.origin),
     );
     if (readsCaller !== undefined) Object.defineProperty(db, 'caller', { get: () => (readsCaller(), caller) });
     return run.call(functions, db, ...(args as never[]));
@@ -128,14 +128,14 @@ export function runFunctionOf(
     thrown = error;
     if (limits.stop === undefined) throw error;
   } finally {
-    orders?.book.end();
+    actions?.recorder.end();
     end?.(thrownBy(thrown));
   }
   // The function may have caught it, and Deno passes on only its message.
   throw limits.stop;
 }
 
-function targetOf(connection: PlainConnection, checkMayGoOn: () => void): RunTarget {
+function targetOf(connection: PlainConnection, checkMayGoOn: () => void): CallTarget {
   return {
     connection,
     checkMayGoOn,
@@ -148,7 +148,7 @@ function targetOf(connection: PlainConnection, checkMayGoOn: () => void): RunTar
 }
 
 /** The outcome of a call for which SQLite has found its database or a disk full. */
-export function outcomeWhenFull(kind: RunOrder['kind'], { pages, quota }: SizeLimit, caller?: string): Uint8Array {
+export function outcomeWhenFull(kind: RunSpec['kind'], { pages, quota }: SizeLimit, caller?: string): Uint8Array {
   if (kind === 'commands' && quota === 'disk')
     return failureOutcome(noSpace(quota, 2 * pages * PAGE_BYTES, pages * PAGE_BYTES), caller);
   const details = {

@@ -1,11 +1,11 @@
 import { temporaryFolder } from '@flotilla/fleet';
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { RECURSION_MS, type RunOrder } from '@flotilla/tenants/internal';
+import { RECURSION_MS, type RunSpec } from '@flotilla/tenants/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Database } from '../database-api.js';
 import { migrationOf } from '../migrations/migration-files.js';
-import { EventLoopRunner } from './event-loop-runner.js';
+import { TimeSlices } from './time-slices.js';
 import { TenantEngine } from './tenant-engine.js';
 
 const ENDLESS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n';
@@ -50,7 +50,7 @@ async function newEngine() {
   const migrations = [migrationOf('first', 'CREATE TABLE t (a); INSERT INTO t VALUES (random())')];
   const engine = new TenantEngine({ migrations, scratch: `${folder.path}/`, pagesMax: 100 }, FUNCTIONS, systemRuntime);
   onTestFinished(() => (engine.release(''), folder[Symbol.asyncDispose]()));
-  const orderOf = (kind: RunOrder['kind'], calls: [string, string][], more: Partial<RunOrder> = {}): RunOrder => ({
+  const orderOf = (kind: RunSpec['kind'], calls: [string, string][], more: Partial<RunSpec> = {}): RunSpec => ({
     kind,
     key: 'a',
     paths: { folder: folder.path, file: `${folder.path}/a.sqlite`, checksums: '' },
@@ -158,7 +158,7 @@ test('a command that has met its time limit in a shared transaction does not get
 
 test('on the event loop, the fourth large change of one command waits, and other commands do not', async () => {
   const { engine, orderOf } = await newEngine();
-  const runner = new EventLoopRunner(systemRuntime);
+  const runner = new TimeSlices(systemRuntime);
   const begun: string[] = [];
   const start = (name: string, bytes: number) =>
     runner.run(name, () => {

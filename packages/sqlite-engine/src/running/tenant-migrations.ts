@@ -6,7 +6,7 @@ import {
   conflictText,
   type MigrationIdentity,
   type MigrationList,
-  type MigrationOrder,
+  type MigrationChoice,
   type MigrationScript,
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
@@ -44,7 +44,7 @@ export class TenantMigrations {
    * @param subject Names the database in messages
    * @throws {FlotillaError} InvalidConfig, after which the connection must be closed; the failure of the connection
    */
-  run(connection: PlainConnection, subject: string, { given = this.own, reverted }: MigrationOrder = {}): void {
+  run(connection: PlainConnection, subject: string, { given = this.own, reverted }: MigrationChoice = {}): void {
     connection.ownScript(CREATE_HISTORY);
     const { pending, conflict } = compareTenantHistory(this.#historyOf(connection), given.migrations, reverted);
     const at = (index: number): MigrationScript => given.migrations[index] as MigrationScript;
@@ -65,7 +65,7 @@ export class TenantMigrations {
   }
 
   /** Gives a file from elsewhere a history. @throws {FlotillaError} InvalidConfig */
-  adopt(connection: PlainConnection, baseline: number, { given = this.own }: MigrationOrder): void {
+  adopt(connection: PlainConnection, baseline: number, { given = this.own }: MigrationChoice): void {
     const { migrations } = given;
     if (baseline > migrations.length) throw baselineTooHigh(baseline, migrations.length);
     connection.ownScript(`DROP TABLE IF EXISTS flotilla_state; ${CREATE_HISTORY}`);

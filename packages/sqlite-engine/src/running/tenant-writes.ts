@@ -1,6 +1,6 @@
-import type { OrderBook } from '@flotilla/machine/internal';
+import type { ActionRecorder } from '@flotilla/machine/internal';
 import { isBytes } from '@flotilla/errors/internal';
-import type { CommandWrites, Executed } from '../commands/function-run.js';
+import type { CommandWrites, Executed } from '../commands/call-statements.js';
 import { checkHistory } from '../migrations/history-guard.js';
 import { bytecodeOf } from '../connection/bytecode.js';
 import { configure } from '../connection/node-sqlite.js';
@@ -23,15 +23,15 @@ export class TenantWrites implements CommandWrites {
   hasTried: boolean = false;
   readonly #connection: PlainConnection;
   readonly isShared: boolean;
-  readonly #book: OrderBook | undefined;
-  /** How many orders the book had before this command, and at each savepoint that is open. */
-  readonly #ordersBefore: number;
-  readonly #savepoints: { readonly name: string; readonly orders: number }[] = [];
+  readonly #recorder: ActionRecorder | undefined;
+  /** How many actions the recorder had before this command, and at each savepoint that is open. */
+  readonly #actionsBefore: number;
+  readonly #savepoints: { readonly name: string; readonly actions: number }[] = [];
 
   /** @param transaction One that is shared with other commands takes only changes of rows */
-  constructor(connection: PlainConnection, transaction: 'own' | 'shared', book?: OrderBook) {
-    this.#book = book;
-    this.#ordersBefore = book?.orders.length ?? 0;
+  constructor(connection: PlainConnection, transaction: 'own' | 'shared', recorder?: ActionRecorder) {
+    this.#recorder = recorder;
+    this.#actionsBefore = recorder?.actions.length ?? 0;
     this.isShared = transaction === 'shared';
     this.#connection = connection;
   }
@@ -70,23 +70,23 @@ export class TenantWrites implements CommandWrites {
   }
 
   /**
-   * A rollback also undoes orders. A name stands for the last savepoint that has it (sqlite.org/lang_savepoint.html).
+   * A rollback also undoes actions. A name stands for the last savepoint that has it (sqlite.org/lang_savepoint.html).
    */
   #followSavepoint(tokens: readonly string[]): void {
-    const [book, savepoints] = [this.#book, this.#savepoints];
+    const [recorder, savepoints] = [this.#recorder, this.#savepoints];
     const name = nameOf(tokens.findLast((token) => token !== ';'));
-    if (tokens[0] === 'savepoint') return void savepoints.push({ name, orders: book?.orders.length ?? 0 });
+    if (tokens[0] === 'savepoint') return void savepoints.push({ name, actions: recorder?.actions.length ?? 0 });
     const at = savepoints.findLastIndex((each) => each.name === name);
     const found = savepoints[at];
-    // The rows would be undone, and the orders would not.
+    // The rows would be undone, and the actions would not.
     if (found === undefined) throw (this.refusal = refused(tokens.join(' '), 'its savepoint is unknown'));
     savepoints.length = tokens[0] === 'rollback' ? at + 1 : at;
-    if (tokens[0] === 'rollback') book?.undo(found.orders);
+    if (tokens[0] === 'rollback') recorder?.undo(found.actions);
   }
 
   /** Call it when the command has failed. */
-  undoOrders(): void {
-    this.#book?.undo(this.#ordersBefore);
+  undoActions(): void {
+    this.#recorder?.undo(this.#actionsBefore);
   }
 
   writesVirtualTable({ sql }: Compiled): boolean {

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { DatabaseCode } from '../database-api.js';
-import { SqliteRunner } from '../sqlite-runner.js';
+import { SqliteScheduler } from '../sqlite-scheduler.js';
 import { tenantDefinitionOf } from '../tenant-definition.js';
 import type { LoadedDatabase } from './engine-api.js';
 
@@ -16,7 +16,7 @@ export async function loadDatabase(
     async startRunner(scratch, runtime) {
       rmSync(scratch, { recursive: true, force: true });
       mkdirSync(scratch, { recursive: true });
-      const runner = new SqliteRunner({
+      const runner = new SqliteScheduler({
         ...definition,
         runtime,
         module: undefined,

@@ -8,7 +8,7 @@ import {
   checkFunctions,
   checkTenantNames,
   loadThreadSource,
-  SqliteRunner,
+  SqliteScheduler,
   tenantDefinitionOf,
 } from '@flotilla/sqlite-engine/internal';
 import { type DatabaseSource, PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
@@ -58,7 +58,7 @@ export function defineDatabase<
       const [checked, threadSource] = [await tenantDefinitionOf(code, parsePath), await loadThreadSource()];
       const pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
       const settings = { ...checked, runtime: systemRuntime, module, release, threadSource, pagesMax };
-      return (scratch, share) => new SqliteRunner({ ...settings, scratch: `${scratch}/`, share });
+      return (scratch, share) => new SqliteScheduler({ ...settings, scratch: `${scratch}/`, share });
     },
   };
   return databaseMachine({ ...code, effects: definition.effects }, source) as DefinedDatabase<Commands, Queries>;

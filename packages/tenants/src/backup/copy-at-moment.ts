@@ -14,7 +14,7 @@ import {
 } from '../format/kept-pages.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
 import { encodeRecord, type TenantRecord } from '../format/tenant-record.js';
-import { sendOrder } from '../orders/tenant-orders.js';
+import { sendAdminRequest as sendOrder } from '../admin/admin-requests.js';
 
 /** The pause while a large change of the tenant is being finished (ms). */
 const PAUSE_MS = 100;

@@ -5,7 +5,7 @@ import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/pr
 import type { CopyStep } from '../format/file-pieces.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { encodeRecord, recordIn, tenantOfStoredKey } from '../format/tenant-record.js';
-import { copyOfTenant } from '../orders/tenant-orders.js';
+import { copyOfTenant } from '../admin/admin-requests.js';
 import { copyAtMoment } from './copy-at-moment.js';
 import { batchesOfCopies } from './copy-batches.js';
 import { listedCopy } from './listed-copy.js';

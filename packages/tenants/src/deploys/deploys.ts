@@ -104,7 +104,7 @@ export class Deploys {
     return this.#viewed().newest?.release ?? this.own;
   }
 
-  /** See `RunOrder`. */
+  /** See `RunSpec`. */
   get reverted(): readonly string[] {
     const { state } = this;
     const ofCluster = state.kind === 'accepted' ? (state.record?.reverted ?? []) : [];

@@ -10,7 +10,7 @@ import { ReceivedFile } from '../files/received-file.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { recordIn, tenantOfStoredKey } from '../format/tenant-record.js';
 import { SCHEMAS_DIFFER } from '../leader/runner.js';
-import { copyOfTenant } from '../orders/tenant-orders.js';
+import { copyOfTenant } from '../admin/admin-requests.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { ADVICE_FOR_DEVELOPERS } from './deploy-rules.js';
 
@@ -21,7 +21,7 @@ const PAGES_MAX = { usual: 8_192, most: 262_144 };
 /** The trial ends after this time, with the results that it has (ms). */
 const TRIAL_MS = 15_000;
 
-/** The order of a migration alone. The limit on size is only for commands. */
+/** The spec of a migration alone. The limit on size is only for commands. */
 const NO_CALLS = {
   kind: 'queries',
   mustMigrate: true,
@@ -81,7 +81,7 @@ export interface Trial {
   readonly client: FlotillaClient;
   /** It is emptied at each start. */
   readonly scratch: string;
-  /** See `RunOrder`. */
+  /** See `RunSpec`. */
   readonly reverted: readonly string[];
   readonly deployed: readonly string[] | undefined;
 }
@@ -156,8 +156,8 @@ async function tryOn(
       if (step.record === undefined) continue;
       file.end(step.record.pages);
       const growthPagesMax = Math.floor(((await disk.freeBytes()) ?? Infinity) / 3 / PAGE_BYTES);
-      const order = { ...NO_CALLS, key, paths, record: step.record, growthPagesMax, reverted, deployed };
-      (await runner.run(order))[Symbol.dispose]();
+      const spec = { ...NO_CALLS, key, paths, record: step.record, growthPagesMax, reverted, deployed };
+      (await runner.run(spec))[Symbol.dispose]();
     }
   } finally {
     runner.release(paths.file);

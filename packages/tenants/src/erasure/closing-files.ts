@@ -21,7 +21,7 @@ export async function closeFiles(
   const isClosing = (): boolean => earlier().length > 0 || databases.some(({ runner }) => runner.isReleasing === true);
   for (const { runner } of databases) runner.release('');
   while (isClosing() && runtime.now() < begun + CLOSING_MS.most) await delay(runtime, CLOSING_MS.pause, signal);
-  const running = [...earlier(), ...databases.flatMap(({ runs }) => runs.stuck.keys)].map((key) => ({
+  const running = [...earlier(), ...databases.flatMap(({ operations }) => operations.stuck.keys)].map((key) => ({
     group: groupOf(node, key),
     reason: `a call of ${tenantName(key)} is still running, and has its files open`,
   }));

@@ -7,7 +7,7 @@ import { decodeAnswer } from '@flotilla/protocol';
 import { tenantName } from '../format/tenant-errors.js';
 import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantQueues } from '../leader/tenant-queues.js';
-import type { TenantRuns } from '../leader/tenant-runs.js';
+import type { TenantOperations } from '../leader/tenant-operations.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
 
@@ -17,7 +17,7 @@ import { HAS_FULL_TEXT, PURGE_FULL_TEXT } from './full-text-calls.js';
  */
 export async function eraseFullText(
   { node, replicas, database }: DatabaseMember,
-  { queues, runs }: { readonly queues: TenantQueues; readonly runs: TenantRuns },
+  { queues, operations }: { readonly queues: TenantQueues; readonly operations: TenantOperations },
   group: number,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -25,7 +25,7 @@ export async function eraseFullText(
   const missed = [];
   for (const [key] of directory.allOf(database)) {
     signal.throwIfAborted();
-    runs.checkLeads(group);
+    operations.checkLeads(group);
     const reason = await purge(queues, { group, key });
     if (reason !== undefined) missed.push(`${tenantName(key)}: ${reason}`);
   }

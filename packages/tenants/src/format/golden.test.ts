@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryDisk } from '../../test/memory-disk.js';
 import { fileNameOf } from '../files/tenant-paths.js';
-import { WRITE_ORDER } from '../orders/order-formats.js';
+import { ADMIN_WRITE } from '../admin/admin-formats.js';
 import { readCheckpoint, writeCheckpoint } from '../replica/checkpoint-file.js';
 import { COPY_STEP } from './file-pieces.js';
 import { changedPagesOf, writePageChange } from './page-changes.js';
@@ -98,7 +98,7 @@ test('the formats of tenants keep their bytes', async () => {
     snapshot: toHex(await snapshot()),
     checkpoint: toHex((await diskWithCheckpoint()).files.get('g/checkpoint')!),
     copy: toHex(encode(COPY_STEP, { kind: 'pieces', pieces: [{ page: 1, bytes: changes }], record })),
-    order: toHex(encode(WRITE_ORDER, { kind: 'replace', id: 'a', size: 2, baseline: 1 })),
+    order: toHex(encode(ADMIN_WRITE, { kind: 'replace', id: 'a', size: 2, baseline: 1 })),
     backup: toHex(encode(TENANT_BLOCK, { kind: 'end', size: 2, record: changes })),
     packedBackup: toHex(encode(PACKED_PAGES, sparse)),
     partialSnapshot: toHex(await snapshot(FRAMES_OF_LEVEL_9)),
@@ -161,8 +161,8 @@ test('mutated bytes are read, or refused with a typed error', async () => {
     [await snapshot(), readSnapshot],
     [await snapshot(FRAMES_OF_LEVEL_9), readSnapshot],
     [
-      encode(WRITE_ORDER, { kind: 'upload', id: 'a', offset: 0, bytes: changes }),
-      (bytes) => decode(WRITE_ORDER, bytes),
+      encode(ADMIN_WRITE, { kind: 'upload', id: 'a', offset: 0, bytes: changes }),
+      (bytes) => decode(ADMIN_WRITE, bytes),
     ],
   ];
   await fc.assert(

@@ -9,7 +9,7 @@ import {
   type CopyStep,
   type ServedStep,
 } from '../format/file-pieces.js';
-import { forwardQuestion } from '../orders/copy-forwarding.js';
+import { forwardQuestion } from '../admin/copy-forwarding.js';
 import type { TenantMember } from '../tenant-member.js';
 import type { CopySource } from './copy-source.js';
 import type { Mending } from './mending.js';

@@ -9,7 +9,7 @@ import { writePages } from '../files/write-pages.js';
 import { COPY_QUESTION, COPY_STEP, type CopyQuestion, type CopyStep } from '../format/file-pieces.js';
 import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { TenantRecord } from '../format/tenant-record.js';
-import { GIVE_UP_MS, stepsOfCopy } from '../orders/copy-steps.js';
+import { GIVE_UP_MS, stepsOfCopy } from '../admin/copy-steps.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { AppliedWrite, TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';

@@ -10,8 +10,8 @@ import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
 import { type CallsOfCaller, notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
 import { changedMeanwhile, instanceOf, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
-import type { MigrationOrder } from './runner.js';
-import type { Ran, TenantRuns } from './tenant-runs.js';
+import type { MigrationChoice } from './runner.js';
+import type { Ran, TenantOperations } from './tenant-operations.js';
 import { type Commands, runBothPasses } from './two-passes.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
@@ -27,19 +27,19 @@ type Unended = () => readonly WriteJob[];
 
 /** Answers some of the queries, and resolves to the others. Rejects with the error for all. */
 export async function runQueries(
-  runs: TenantRuns,
+  operations: TenantOperations,
   address: TenantAddress,
   jobs: readonly ReadJob[],
 ): Promise<readonly ReadJob[]> {
-  let tenant = await runs.prepare(address, false, givenFor(jobs));
+  let tenant = await operations.prepare(address, false, givenFor(jobs));
   if (tenant.record !== undefined && jobs.every(({ needsNoSchema }) => needsNoSchema))
     tenant = { ...tenant, wanted: { schema: tenant.record.schema, migrations: [] } };
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let run: Omit<Ran, 'log' | typeof Symbol.dispose> = { outcomes: [] };
   try {
-    if (runs.isOutdated(tenant)) await runs.migrate(tenant);
+    if (operations.isOutdated(tenant)) await operations.migrate(tenant);
     else if (queries.length > 0) {
-      using ran = await runs.query(tenant, queries);
+      using ran = await operations.query(tenant, queries);
       if (!isUnchanged(tenant)) throw changedMeanwhile();
       run = ran;
     }
@@ -60,13 +60,13 @@ export async function runQueries(
  * @param unended All jobs of the tenant that have not ended
  */
 export async function runWrites(
-  runs: TenantRuns,
+  operations: TenantOperations,
   replicas: Replicas,
   address: TenantAddress,
   jobs: readonly WriteJob[],
   unended: Unended,
 ): Promise<readonly WriteJob[]> {
-  const tenant = await runs.prepare(address, true, givenFor(jobs));
+  const tenant = await operations.prepare(address, true, givenFor(jobs));
   const { fresh, repeats } = answerKnown(replicas, address.group, jobs);
   if (fresh.length === 0) return repeats;
   const log = async (ran: Ran): Promise<readonly WriteJob[]> => {
@@ -80,33 +80,33 @@ export async function runWrites(
     return [...fresh.slice(results.length), ...repeats];
   };
   try {
-    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(tenant)) {
-      await runs.migrate(tenant);
+    if (fresh[0]?.task.kind === 'calls' && operations.isOutdated(tenant)) {
+      await operations.migrate(tenant);
       return [...fresh, ...repeats];
     }
-    return await runAndLog(runs, tenant, fresh, { log, unended });
+    return await runAndLog(operations, tenant, fresh, { log, unended });
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
-    return await log(runs.withoutChange(tenant, 'confirm', [[refusalOf(error)]]));
+    return await log(operations.withoutChange(tenant, 'confirm', [[refusalOf(error)]]));
   }
 }
 
 /** If the change of several calls has no space, the first one runs again alone. It may be a delete. */
 async function runAndLog<T>(
-  runs: TenantRuns,
+  operations: TenantOperations,
   tenant: PreparedTenant,
   jobs: readonly WriteJob[],
   { log, unended }: { readonly log: (ran: Ran) => Promise<T>; readonly unended: Unended },
 ): Promise<T> {
   let callsRun = 0;
   try {
-    using ran = await runTasks(runs, tenant, jobs, unended);
+    using ran = await runTasks(operations, tenant, jobs, unended);
     callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
     return await log(ran);
   } catch (error) {
     if (callsRun < 2 || !lacksSpace(error)) throw error;
   }
-  using alone = await runCalls(runs, tenant, { jobs, unended, callsMax: 1 });
+  using alone = await runCalls(operations, tenant, { jobs, unended, callsMax: 1 });
   return await log(alone);
 }
 
@@ -115,48 +115,56 @@ export function lacksSpace(error: unknown): boolean {
 }
 
 async function runTasks(
-  runs: TenantRuns,
+  operations: TenantOperations,
   tenant: PreparedTenant,
   jobs: readonly WriteJob[],
   unended: Unended,
 ): Promise<Ran> {
   const { task } = jobs[0] as WriteJob;
-  if (task.kind === 'calls') return await runCalls(runs, tenant, { jobs, unended, callsMax: Infinity });
+  if (task.kind === 'calls') return await runCalls(operations, tenant, { jobs, unended, callsMax: Infinity });
   if (task.kind === 'work') {
-    const { result, work } = runs.work.order(instanceOf(tenant), task.call);
-    return withWork(runs.withoutChange(tenant, 'confirm', [[returned(result)]]), work);
+    const { result, work } = operations.work.retryOrDrop(instanceOf(tenant), task.call);
+    return withWork(operations.withoutChange(tenant, 'confirm', [[returned(result)]]), work);
   }
   if (task.kind === 'replace') {
     const { path, baseline, savedWork } = task;
-    const ran = { ...(await runs.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
-    return savedWork === undefined ? ran : await withSavedWork(runs, tenant, ran, savedWork);
+    const ran = { ...(await operations.load(tenant, { path, baseline })), outcomes: [[returned(true)]] };
+    return savedWork === undefined ? ran : await withSavedWork(operations, tenant, ran, savedWork);
   }
   const exists = tenant.record !== undefined;
-  if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(tenant)), outcomes: [[returned(true)]] };
-  return withWork(runs.withoutChange(tenant, 'remove', [[returned(exists)]]), runs.work.removalOf(instanceOf(tenant)));
+  if (task.kind === 'vacuum' && exists) return { ...(await operations.vacuum(tenant)), outcomes: [[returned(true)]] };
+  return withWork(
+    operations.withoutChange(tenant, 'remove', [[returned(exists)]]),
+    operations.work.removalOf(instanceOf(tenant)),
+  );
 }
 
 async function runCalls(
-  runs: TenantRuns,
+  operations: TenantOperations,
   tenant: PreparedTenant,
   given: Pick<Commands<unknown>, 'jobs' | 'unended' | 'callsMax'>,
 ): Promise<Ran> {
   const requests = given.jobs.map(({ task }) => task as CallsOfCaller);
-  const ran = await runBothPasses(runs, tenant, {
+  const ran = await runBothPasses(operations, tenant, {
     ...given,
     alwaysReplays: requests.some(({ attempt }) => attempt !== undefined),
-    replay: (batch) => runs.work.replayCalls(instanceOf(tenant), batch, requests),
+    replay: (batch) => operations.work.replayCalls(instanceOf(tenant), batch, requests),
   });
   return ran.replayed === undefined ? ran : withWork({ ...ran, outcomes: ran.replayed.result }, ran.replayed.work);
 }
 
 /** Logs the timers that do not fit into the entry of a restored file, and adds the others to it. */
-async function withSavedWork(runs: TenantRuns, tenant: PreparedTenant, ran: Ran, saved: Uint8Array): Promise<Ran> {
+async function withSavedWork(
+  operations: TenantOperations,
+  tenant: PreparedTenant,
+  ran: Ran,
+  saved: Uint8Array,
+): Promise<Ran> {
   try {
-    await runs.work.checkClock(tenant.group);
-    const { staged, work, outcome } = runs.work.restore(instanceOf(tenant), saved);
+    await operations.work.checkClock(tenant.group);
+    const { staged, work, outcome } = operations.work.restore(instanceOf(tenant), saved);
     for (const part of staged)
-      if (!(await runs.withoutChange(tenant, 'confirm', []).log({ work: part }))) throw changedMeanwhile();
+      if (!(await operations.withoutChange(tenant, 'confirm', []).log({ work: part }))) throw changedMeanwhile();
     return withWork({ ...ran, outcomes: [[returned(outcome)]] }, work);
   } catch (error) {
     ran[Symbol.dispose]();
@@ -169,7 +177,7 @@ function withWork(ran: Ran, work: Uint8Array | undefined): Ran {
 }
 
 /** The most migrations that any of the jobs needs. */
-export function givenFor(jobs: readonly Pick<MigrationOrder, 'given'>[]): MigrationList | undefined {
+export function givenFor(jobs: readonly Pick<MigrationChoice, 'given'>[]): MigrationList | undefined {
   const countOf = (list: MigrationList | undefined): number => list?.migrations.length ?? -1;
   return jobs.reduce<MigrationList | undefined>(
     (most, { given }) => (countOf(given) > countOf(most) ? given : most),

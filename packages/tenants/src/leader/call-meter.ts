@@ -2,7 +2,7 @@ import { reportEvent } from '@flotilla/cluster/internal';
 import { isReturned } from '@flotilla/machine-format/internal';
 import { publicKeyOf } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import type { CallsOfRequest, Run, RunOrder } from './runner.js';
+import type { CallsOfRequest, Run, RunSpec } from './runner.js';
 
 /** A call that runs for longer gets an event (ms). */
 const SLOW_MS = 1_000;
@@ -21,17 +21,17 @@ export class CallMeter {
     this.#member = member;
   }
 
-  record(key: string, order: Pick<RunOrder, 'kind' | 'requests'>, run: Pick<Run, 'outcomes' | 'calls'>): void {
+  record(key: string, spec: Pick<RunSpec, 'kind' | 'requests'>, run: Pick<Run, 'outcomes' | 'calls'>): void {
     const { database, node, runner, usage, work } = this.#member;
     let index = 0;
     for (const [place, outcomes] of run.outcomes.entries()) {
-      const { calls, origin } = order.requests[place] as CallsOfRequest;
+      const { calls, origin } = spec.requests[place] as CallsOfRequest;
       const ofCommand = origin?.dueTimer !== undefined ? 'timer' : origin?.sender !== undefined ? 'message' : 'command';
       for (const [at, outcome] of outcomes.entries()) {
         const [name = '', { ms = 0, sqlError } = {}] = [calls[at]?.name, run.calls?.[index++]];
         // The console and an erasure run functions of Flotilla itself.
-        if (!runner.code[order.kind].includes(name)) continue;
-        work().countRun(database, order.kind === 'queries' ? 'query' : ofCommand, ms, isReturned(outcome));
+        if (!runner.code[spec.kind].includes(name)) continue;
+        work().countRun(database, spec.kind === 'queries' ? 'query' : ofCommand, ms, isReturned(outcome));
         usage.countCall(database, key, ms);
         if (ms < SLOW_MS && sqlError === undefined) continue;
         const fields = { database, key: publicKeyOf(key) ?? '', function: name };

@@ -1,10 +1,10 @@
 // What waits in the queue of a tenant.
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import type { AttemptName, Call } from '@flotilla/protocol/internal';
-import type { CallsOfRequest, LoadOrder, MigrationOrder, Run } from './runner.js';
+import type { CallsOfRequest, LoadSpec, MigrationChoice, Run } from './runner.js';
 
-/** A query, or without calls the order to bring the tenant up to date. */
-export interface ReadJob extends CallsOfRequest, Pick<MigrationOrder, 'given'> {
+/** A query, or without calls a request to bring the tenant up to date. */
+export interface ReadJob extends CallsOfRequest, Pick<MigrationChoice, 'given'> {
   /** It works on any schema, so the tenant is not migrated for it. */
   readonly needsNoSchema?: boolean;
   /** Whether other followers could share its result. */
@@ -40,9 +40,9 @@ export type Task =
   | { readonly kind: 'remove' }
   | { readonly kind: 'vacuum' }
   /** With `savedWork`, it also replaces the timers. See `decodeSavedWork`. */
-  | ({ readonly kind: 'replace'; readonly savedWork?: Uint8Array | undefined } & Pick<LoadOrder, 'path' | 'baseline'>);
+  | ({ readonly kind: 'replace'; readonly savedWork?: Uint8Array | undefined } & Pick<LoadSpec, 'path' | 'baseline'>);
 
-export interface WriteJob extends Pick<MigrationOrder, 'given'> {
+export interface WriteJob extends Pick<MigrationChoice, 'given'> {
   /** See `endingOnce`. */
   readonly request: Pick<CallRequest, 'session' | 'answer' | 'fail'>;
   readonly task: Task;

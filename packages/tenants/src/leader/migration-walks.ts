@@ -6,7 +6,7 @@ import type { Deploys } from '../deploys/deploys.js';
 import type { MigrationList } from '../deploys/release.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import type { TenantQueues } from './tenant-queues.js';
-import type { TenantRuns } from './tenant-runs.js';
+import type { TenantOperations } from './tenant-operations.js';
 
 /** How long a leader waits for the end of a walk before it reports the progress (ms). */
 const PROGRESS_MS = 250;
@@ -18,7 +18,7 @@ const CHECKS_PER_TURN = 256;
 
 interface WalkParts {
   readonly queues: TenantQueues;
-  readonly runs: TenantRuns;
+  readonly operations: TenantOperations;
   readonly deploys: Deploys;
 }
 
@@ -47,7 +47,7 @@ export class MigrationWalks {
     const { node, runtime } = this.#member;
     const id = `${group} ${name}`;
     if (!this.#walks.has(id)) {
-      this.#parts.runs.checkLeads(group);
+      this.#parts.operations.checkLeads(group);
       this.#parts.deploys.checkAccepted();
     }
     const known = this.#walks.get(id);
@@ -85,7 +85,7 @@ export class MigrationWalks {
     for (const [key, record] of replica.directory.allOf(this.#member.database)) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);
-      if (!this.#parts.runs.mustMigrate({ record, wanted })) continue;
+      if (!this.#parts.operations.mustMigrate({ record, wanted })) continue;
       const refusal = await this.#inSlot(() => this.#migrate(group, key, wanted));
       if (refusal === undefined) progress.migrated++;
       else if (progress.failed++ === 0) progress.firstFailure = messageOf(refusal);

@@ -12,7 +12,7 @@ import { givenFor } from './batches.js';
 import { notesOf, type ReadJob, type Running, type TenantAddress } from './jobs.js';
 import type { TenantQueues } from './tenant-queues.js';
 import type { PreparedTenant } from './prepared-tenant.js';
-import type { TenantRuns } from './tenant-runs.js';
+import type { TenantOperations } from './tenant-operations.js';
 
 /** A query of unknown speed gets a copy of a tenant of up to 256 MiB, which takes about a second. */
 const UNKNOWN_PAGES_MAX = 65_536;
@@ -36,16 +36,16 @@ interface Queue extends TenantAddress {
 /** Runs stale queries, slow followed ones, and those that have lately not ended, beside the queues of their tenants. */
 export class QueriesOnCopies {
   readonly #member: DatabaseMember;
-  readonly #runs: TenantRuns;
+  readonly #operations: TenantOperations;
   readonly #queues: TenantQueues;
   /** By line, and then by tenant in the order of their turns. */
   readonly #lines = new Map<string, Map<string, Queue>>();
   #copiedBytes = 0;
   #copies = 0;
 
-  constructor(member: DatabaseMember, runs: TenantRuns, queues: TenantQueues) {
+  constructor(member: DatabaseMember, operations: TenantOperations, queues: TenantQueues) {
     this.#member = member;
-    this.#runs = runs;
+    this.#operations = operations;
     this.#queues = queues;
   }
 
@@ -74,7 +74,7 @@ export class QueriesOnCopies {
 
   /** On the event loop, nothing else happens during a query anyway. */
   #needsCopy(address: TenantAddress, call: Call, kind: QueryKind): boolean {
-    const [{ queries }, { key }] = [this.#runs, address];
+    const [{ queries }, { key }] = [this.#operations, address];
     if (this.#member.runner.blocks) return false;
     if (queries.wasUnended(key, call)) return true;
     if (kind === 'linearizable') return false;
@@ -117,14 +117,14 @@ export class QueriesOnCopies {
 
   /** Takes each job out of the list once it is answered or passed on. */
   async #answer(address: TenantAddress, jobs: ReadJob[]): Promise<void> {
-    const tenant = await this.#runs.prepare(address, false, givenFor(jobs));
+    const tenant = await this.#operations.prepare(address, false, givenFor(jobs));
     if (!jobs.some((job) => job.isWanted())) return;
     if (await this.#runOnSmall(tenant, jobs)) return;
     const bytes = (tenant.record?.pages ?? 0) * PAGE_BYTES;
-    const hasSpace = this.#copiedBytes + bytes <= this.#runs.space.copyBytesMax;
+    const hasSpace = this.#copiedBytes + bytes <= this.#operations.space.copyBytesMax;
     this.#copiedBytes += bytes;
     try {
-      using copy = hasSpace && !this.#runs.mustMigrate(tenant) ? await this.#copyOf(tenant) : undefined;
+      using copy = hasSpace && !this.#operations.mustMigrate(tenant) ? await this.#copyOf(tenant) : undefined;
       if (copy !== undefined)
         return await this.#runOn(copy, tenant, jobs).finally(() => this.#member.runner.release(copy.paths.file));
     } finally {
@@ -150,7 +150,7 @@ export class QueriesOnCopies {
    */
   async #runOnSmall(tenant: PreparedTenant, jobs: ReadJob[]): Promise<boolean> {
     const { replica, key, record } = tenant;
-    if (record === undefined || record.pages > SMALL_PAGES_MAX || this.#runs.mustMigrate(tenant)) return false;
+    if (record === undefined || record.pages > SMALL_PAGES_MAX || this.#operations.mustMigrate(tenant)) return false;
     try {
       await this.#runOn({ paths: replica.files.pathsOf(key), record, needsCopy: true }, tenant, jobs);
       return true;
@@ -160,11 +160,15 @@ export class QueriesOnCopies {
     }
   }
 
-  async #runOn(file: Parameters<TenantRuns['queryCopy']>[1], tenant: PreparedTenant, jobs: ReadJob[]): Promise<void> {
+  async #runOn(
+    file: Parameters<TenantOperations['queryCopy']>[1],
+    tenant: PreparedTenant,
+    jobs: ReadJob[],
+  ): Promise<void> {
     while (jobs.length > 0) {
       const batch = jobs.splice(0, BATCH_MAX).filter((job) => job.isWanted());
       try {
-        const run = batch.length === 0 ? { outcomes: [] } : await this.#runs.queryCopy(tenant, file, batch);
+        const run = batch.length === 0 ? { outcomes: [] } : await this.#operations.queryCopy(tenant, file, batch);
         for (const [at, [outcome]] of run.outcomes.entries()) batch.shift()?.answer(outcome, notesOf(run, at));
       } finally {
         jobs.unshift(...batch);

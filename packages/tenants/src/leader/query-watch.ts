@@ -13,7 +13,7 @@ export interface CallMemory {
 
 /** Ends the queries of one batch that nobody waits for, and notes how they have run. Each job has one call. */
 export class QueryWatch implements RunWatch {
-  /** See `RunOrder`. A thread can be told when nobody waits any more, so only the event loop needs a limit. */
+  /** See `RunSpec`. A thread can be told when nobody waits any more, so only the event loop needs a limit. */
   readonly recursionMs: number;
   readonly #memory: CallMemory;
   readonly #key: string;

@@ -1,5 +1,5 @@
 // What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
-import type { CommandOrigin, OrderFacts, RecordedOrders } from '@flotilla/machine/internal';
+import type { CommandOrigin, WorkFacts, RecordedActions } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { MigrationList, Release } from '../deploys/release.js';
 import type { TenantPaths } from '../files/tenant-paths.js';
@@ -24,7 +24,7 @@ export interface TenantCode {
 export const SCHEMAS_DIFFER = 'schema';
 
 /** Which migrations a run gives a database. */
-export interface MigrationOrder {
+export interface MigrationChoice {
   /** Those of a newer release, in place of the runner's own. */
   readonly given?: MigrationList | undefined;
   /** The ids of those that the cluster has taken back. Another may stand in the place of one. */
@@ -50,13 +50,13 @@ export interface SizeLimit {
 }
 
 /**
- * `RunOrder.recursionMs` on the event loop. A query that has met its limit last time gets less, since it blocks its
+ * `RunSpec.recursionMs` on the event loop. A query that has met its limit last time gets less, since it blocks its
  * member.
  */
 export const RECURSION_MS = { command: 60_000, query: 10_000, repeatedQuery: 250 } as const;
 
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */
-export interface RunOrder extends MigrationOrder {
+export interface RunSpec extends MigrationChoice {
   readonly kind: 'commands' | 'queries';
   readonly key: string;
   readonly paths: TenantPaths;
@@ -84,13 +84,13 @@ export interface RunOrder extends MigrationOrder {
    */
   readonly recursionMs: number;
   readonly requests: readonly CallsOfRequest[];
-  /** Without them, commands can order nothing. */
-  readonly facts?: OrderFacts | undefined;
+  /** Without them, commands can have no timers, effects and messages. */
+  readonly facts?: WorkFacts | undefined;
 }
 
-/** What a runner asks and tells while it has an order. A call is named by its index among all calls of the order. */
+/** What a runner asks and tells during a run. A call is named by its index among all calls of the spec. */
 export interface RunWatch {
-  /** Called when the order's turn has come. @throws if it must not run any more */
+  /** Called when the run's turn has come. @throws if it must not run any more */
   checkBeforeRun(): void;
   /** Asked again and again while a call runs for long in a thread. After false, the call is interrupted. */
   isWanted(call: number, forMs: number): boolean;
@@ -99,7 +99,7 @@ export interface RunWatch {
 }
 
 /** An ordinary file that is to become a tenant. */
-export interface LoadOrder extends MigrationOrder {
+export interface LoadSpec extends MigrationChoice {
   readonly path: string;
   /** How many of the first migrations it has, if no tool has noted that in it. */
   readonly baseline: number;
@@ -107,7 +107,7 @@ export interface LoadOrder extends MigrationOrder {
 }
 
 /** A tenant that is to be written anew, without its free pages. */
-export interface VacuumOrder extends Pick<RunOrder, 'key' | 'paths'> {
+export interface VacuumSpec extends Pick<RunSpec, 'key' | 'paths'> {
   readonly record: TenantRecord;
 }
 
@@ -132,8 +132,8 @@ export interface Run extends Disposable {
   readonly callerReaders?: readonly number[] | undefined;
   /** By the index of each call whose function has begun. */
   readonly calls?: readonly (CallNote | undefined)[] | undefined;
-  /** Undefined if its commands have neither ordered nor guessed anything. */
-  readonly recorded?: RecordedOrders | undefined;
+  /** Undefined if its commands have recorded no action and no guess. */
+  readonly recorded?: RecordedActions | undefined;
   /** Rejects with StorageCorrupt or StorageFailed. */
   nextChunk(): Promise<Chunk>;
 }
@@ -147,9 +147,9 @@ export interface TenantRunner {
   /** Whether a thread still has a file open that `release` has named. */
   readonly isReleasing?: boolean;
   /** Rejects with StorageCorrupt if the file is damaged, and with InvalidConfig if a migration fails. */
-  run(order: RunOrder, watch?: RunWatch): Promise<Run>;
+  run(spec: RunSpec, watch?: RunWatch): Promise<Run>;
   /** Rejects with InvalidArgument or QuotaExceeded if the file cannot be used. */
-  load(order: LoadOrder | VacuumOrder): Promise<Run>;
+  load(spec: LoadSpec | VacuumSpec): Promise<Run>;
   /** Closes the files whose paths begin like this, once their runs have ended. */
   release(path: string): void;
 }

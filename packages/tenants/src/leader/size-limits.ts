@@ -3,7 +3,7 @@ import { PAGE_BYTES } from '../format/page-sums.js';
 import { noSpace } from '../format/tenant-errors.js';
 import type { FreeSpace } from './free-space.js';
 import type { PreparedTenant } from './prepared-tenant.js';
-import type { RunOrder, SizeLimit } from './runner.js';
+import type { RunSpec, SizeLimit } from './runner.js';
 
 /** What a delete may add when only the reserve of a disk is left: 4 MiB. */
 const DELETE_IN_RESERVE_PAGES = 1_024;
@@ -27,7 +27,7 @@ export class SizeLimits {
     return pages < own.pages ? { pages, quota: 'disk', pagesAfterDelete } : { ...own, pagesAfterDelete };
   }
 
-  ofRun(tenant: PreparedTenant): Pick<RunOrder, 'limit' | 'growthPagesMax'> {
+  ofRun(tenant: PreparedTenant): Pick<RunSpec, 'limit' | 'growthPagesMax'> {
     return { limit: this.of(tenant), growthPagesMax: this.#space.growthPagesMax };
   }
 

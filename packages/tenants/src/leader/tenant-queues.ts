@@ -3,7 +3,7 @@ import { microtask } from '@flotilla/runtime/internal';
 import type { TenantMember } from '../tenant-member.js';
 import { runQueries, runWrites } from './batches.js';
 import type { TenantAddress, ReadJob, Running, WorkJob, WriteJob } from './jobs.js';
-import type { TenantRuns } from './tenant-runs.js';
+import type { TenantOperations } from './tenant-operations.js';
 
 /**
  * The requests that wait for one tenant, and those behind a batch that is slow. They count for the limit of their
@@ -32,12 +32,12 @@ interface TenantQueue extends TenantAddress {
  */
 export class TenantQueues {
   readonly #member: TenantMember;
-  readonly #runs: TenantRuns;
+  readonly #operations: TenantOperations;
   readonly #queues = new Map<string, TenantQueue>();
 
-  constructor(member: TenantMember, runs: TenantRuns) {
+  constructor(member: TenantMember, operations: TenantOperations) {
     this.#member = member;
-    this.#runs = runs;
+    this.#operations = operations;
   }
 
   /** @throws {FlotillaError} Overloaded */
@@ -117,7 +117,7 @@ export class TenantQueues {
     if (jobs.length === 0) return;
     queue.running = { name: jobs[0]?.calls[0]?.name ?? 'migrateAll', since: this.#member.runtime.now() };
     try {
-      const left = await runQueries(this.#runs, queue, jobs);
+      const left = await runQueries(this.#operations, queue, jobs);
       queue.reads.unshift(...left);
     } catch (error) {
       for (const job of jobs) job.fail(error);
@@ -136,7 +136,7 @@ export class TenantQueues {
     try {
       for (let attempt = 0; left.length === jobs.length; attempt++) {
         if (attempt === FUTILE_BATCHES_MAX) throw notReady('the tenant keeps changing during its calls');
-        left = await runWrites(this.#runs, this.#member.replicas, queue, left, unended);
+        left = await runWrites(this.#operations, this.#member.replicas, queue, left, unended);
       }
       queue.writes.unshift(...left);
     } catch (error) {
@@ -153,9 +153,9 @@ export class TenantQueues {
   }
 
   async #endLargeChange(queue: TenantQueue): Promise<void> {
-    const { group, key, replica } = await this.#runs.prepare(queue, true);
+    const { group, key, replica } = await this.#operations.prepare(queue, true);
     const version = replica.large.of(key)?.version;
-    if (version !== undefined) await this.#runs.proposer.propose(group, { kind: 'drop', key, version });
+    if (version !== undefined) await this.#operations.proposer.propose(group, { kind: 'drop', key, version });
   }
 }
 

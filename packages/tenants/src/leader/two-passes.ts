@@ -1,4 +1,4 @@
-// A command's rows and its orders must take effect together. Its SQL runs first, and only records the orders. The
+// A command's rows and its actions must take effect together. Its SQL runs first, and only records the actions. The
 // leader then replays those, and may refuse one, as for a full quota. The rows of that command are in one change with
 // all others of its batch. So the change counts only if the replay accepts each command that has returned.
 import { invariant } from '@flotilla/errors';
@@ -6,7 +6,7 @@ import type { RanBatch, RanCall, Replayed } from '@flotilla/machine/internal';
 import { databaseOf, storedKeyOfTenant } from '../format/tenant-record.js';
 import type { CallsOfCaller, WriteJob } from './jobs.js';
 import { instanceOf, type PreparedTenant } from './prepared-tenant.js';
-import type { Ran, TenantRuns } from './tenant-runs.js';
+import type { Ran, TenantOperations } from './tenant-operations.js';
 
 /** Commands for one tenant, and their second pass. */
 export interface Commands<T> {
@@ -14,7 +14,7 @@ export interface Commands<T> {
   readonly jobs: readonly WriteJob[];
   /** All jobs of the tenant that have not ended. */
   readonly unended: () => readonly WriteJob[];
-  /** Whether they need the second pass even if they order nothing. */
+  /** Whether they need the second pass even if they have no actions. */
   readonly alwaysReplays: boolean;
   readonly callsMax: number;
   replay(batch: RanBatch): Replayed<T>;
@@ -25,19 +25,19 @@ export interface Passed<T> extends Ran {
   readonly replayed?: Replayed<T>;
 }
 
-/** Runs the first of the commands, at least one. Rejects as `TenantRuns.command` does. */
+/** Runs the first of the commands, at least one. Rejects as `TenantOperations.command` does. */
 export async function runBothPasses<T>(
-  runs: TenantRuns,
+  operations: TenantOperations,
   tenant: PreparedTenant,
   commands: Commands<T>,
 ): Promise<Passed<T>> {
-  const [{ work }, { group, key, replica }] = [runs, tenant];
+  const [{ work }, { group, key, replica }] = [operations, tenant];
   const checking = work.checkClock(group);
   if (checking !== undefined) await checking;
   let facts = work.factsOf(replica.directory.store, storedKeyOfTenant(key), databaseOf(key));
   for (let { callsMax } = commands; ;) {
     const jobs = withFirstCalls(commands.jobs, callsMax);
-    const ran = await runs.command(tenant, jobs, commands.unended, facts);
+    const ran = await operations.command(tenant, jobs, commands.unended, facts);
     if (ran.recorded === undefined && !commands.alwaysReplays) return ran;
     let kept: Passed<T> | undefined;
     try {
@@ -54,14 +54,14 @@ export async function runBothPasses<T>(
       const replayed = commands.replay(batch);
       const { firstRefused, removesTenant } = replayed;
       if (firstRefused === undefined && !removesTenant) return (kept = { ...ran, replayed });
-      if (firstRefused === undefined) return { ...runs.withoutChange(tenant, 'remove', ran.outcomes), replayed };
+      if (firstRefused === undefined) return { ...operations.withoutChange(tenant, 'remove', ran.outcomes), replayed };
       if (firstRefused > 0) {
         callsMax = firstRefused;
         continue;
       }
       const alone = commands.replay({ ...batch, calls: batch.calls.slice(0, 1) });
       invariant(alone.firstRefused === 0, 'the first call of a batch does not depend on the later ones');
-      return { ...runs.withoutChange(tenant, 'confirm', []), replayed: alone };
+      return { ...operations.withoutChange(tenant, 'confirm', []), replayed: alone };
     } finally {
       // A run that is dropped has written nothing to its tenant.
       if (kept === undefined) ran[Symbol.dispose]();
@@ -81,13 +81,13 @@ function withFirstCalls(jobs: readonly WriteJob[], count: number): readonly Writ
   });
 }
 
-/** Gives each call that has run its outcome and its orders. */
+/** Gives each call that has run its outcome and its actions. */
 function callsOf(jobs: readonly WriteJob[], { outcomes, recorded }: Ran): RanCall[] {
   const calls = jobs.flatMap(({ task }) => (task as CallsOfCaller).calls);
-  const orders = Map.groupBy(recorded?.orders ?? [], ({ call }) => call);
+  const actions = Map.groupBy(recorded?.actions ?? [], ({ call }) => call);
   return outcomes.flat().map((outcome, at) => {
     const call = calls[at] as RanCall['call'];
     // The replay knows a call by its arguments, and equal ones may be shared.
-    return { call: { ...call, args: call.args.subarray() }, outcome, orders: orders.get(at) ?? [] };
+    return { call: { ...call, args: call.args.subarray() }, outcome, actions: actions.get(at) ?? [] };
   });
 }

@@ -19,7 +19,7 @@ import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
 import { CopyRoute } from './copy-route.js';
 import { stepsOfCopy } from './copy-steps.js';
-import { BELOW_LEVEL, WRITE_ORDER, type WriteOrder } from './order-formats.js';
+import { BELOW_LEVEL, ADMIN_WRITE, type AdminWrite } from './admin-formats.js';
 
 const UPLOAD_BYTES = 512 * 1_024;
 /** Each change of the leader makes an upload begin anew. */
@@ -47,7 +47,7 @@ export function copyOfTenant(
 ): AsyncGenerator<CopyStep, void, undefined> {
   const sendQuestion = async (question: AddressedQuestion, how: InstanceOptions): Promise<ServedStep> => {
     const call = { name: 'copy', args: encode(ADDRESSED_QUESTION, question) };
-    const answer = await sendOrder(parts, 'query', key, call, { ...how, near: question.node });
+    const answer = await sendAdminRequest(parts, 'query', key, call, { ...how, near: question.node });
     return decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
   };
   const route = new CopyRoute(sendQuestion, options, newest);
@@ -72,25 +72,25 @@ export async function restoreTenant(
   options: InstanceOptions,
 ): Promise<RestoreOutcome> {
   const read: SourceFile['read'] = async (offset, length) => work.subarray(offset, offset + length);
-  const orderFor = ([id = '', workId = '']: readonly string[]): WriteOrder => ({
+  const writeFor = ([id = '', workId = '']: readonly string[]): AdminWrite => ({
     kind: 'restore',
     id,
     size: file.size,
     workId,
     workSize: work.length,
   });
-  const outcome = await sendWithFiles(parts, key, [file, { size: work.length, read }], orderFor, options);
+  const outcome = await sendWithFiles(parts, key, [file, { size: work.length, read }], writeFor, options);
   if (outcome === BELOW_LEVEL) throw notReady('the leader is still below cluster level 10; nothing was changed');
   return outcome as RestoreOutcome;
 }
 
 /** False while a member runs release 0.9, or holds the cluster below level 10. */
 export async function canRestoreTimers(parts: CallerParts, key: string, options: InstanceOptions): Promise<boolean> {
-  const withoutUploads: WriteOrder = { kind: 'restore', id: '', size: 0, workId: '', workSize: 0 };
+  const withoutUploads: AdminWrite = { kind: 'restore', id: '', size: 0, workId: '', workSize: 0 };
   try {
     // The first question makes a new cluster raise its level.
     for (let asked = 0; asked < LEVEL_WAIT.questions; asked++) {
-      if ((await sendWriteOrder(parts, key, withoutUploads, options)) !== BELOW_LEVEL) return true;
+      if ((await sendAdminWrite(parts, key, withoutUploads, options)) !== BELOW_LEVEL) return true;
       await delay(parts.runtime, LEVEL_WAIT.pauseMs, options.signal);
     }
   } catch (error) {
@@ -99,12 +99,12 @@ export async function canRestoreTimers(parts: CallerParts, key: string, options:
   return false;
 }
 
-/** Uploads files, and resolves to the outcome of the order that names them. */
+/** Uploads files, and resolves to the outcome of the request that names them. */
 async function sendWithFiles(
   parts: CallerParts,
   key: string,
   files: readonly SourceFile[],
-  orderFor: (ids: readonly string[]) => WriteOrder,
+  writeFor: (ids: readonly string[]) => AdminWrite,
   options: InstanceOptions,
 ): Promise<unknown> {
   const timeoutMs = timeoutFor(files.reduce((sum, { size }) => sum + size, 0));
@@ -114,11 +114,11 @@ async function sendWithFiles(
     for (const { file, id } of uploads) {
       for (let offset = 0; isKnown && offset < file.size; offset += UPLOAD_BYTES) {
         const bytes = await file.read(offset, Math.min(UPLOAD_BYTES, file.size - offset));
-        isKnown = (await sendWriteOrder(parts, key, { kind: 'upload', id, offset, bytes }, options)) === true;
+        isKnown = (await sendAdminWrite(parts, key, { kind: 'upload', id, offset, bytes }, options)) === true;
       }
     }
-    const order = orderFor(uploads.map(({ id }) => id));
-    const outcome = isKnown && (await sendWriteOrder(parts, key, order, { timeoutMs, ...options }));
+    const write = writeFor(uploads.map(({ id }) => id));
+    const outcome = isKnown && (await sendAdminWrite(parts, key, write, { timeoutMs, ...options }));
     if (outcome !== false && outcome !== undefined) return outcome;
   }
   throw notReady(
@@ -126,8 +126,8 @@ async function sendWithFiles(
   );
 }
 
-function sendWriteOrder(parts: CallerParts, key: string, order: WriteOrder, wait: InstanceOptions): Promise<unknown> {
-  return sendOrder(parts, 'call', key, { name: order.kind, args: encode(WRITE_ORDER, order) }, wait);
+function sendAdminWrite(parts: CallerParts, key: string, write: AdminWrite, wait: InstanceOptions): Promise<unknown> {
+  return sendAdminRequest(parts, 'call', key, { name: write.kind, args: encode(ADMIN_WRITE, write) }, wait);
 }
 
 /** For a step that writes a whole file of that size. */
@@ -135,7 +135,7 @@ export function timeoutFor(bytes: number): number {
   return Math.ceil(REPLACE_MS.least + (REPLACE_MS.perMebibyte * bytes) / 1_048_576);
 }
 
-export async function sendOrder(
+export async function sendAdminRequest(
   { sender }: CallerParts,
   kind: 'call' | 'query',
   key: string,

@@ -10,7 +10,7 @@ import type { ProposedOutbox, StoredItem } from './proposed-outbox.js';
 /** What `failed` gets for an item that an operator has dropped. */
 export const DROPPED: Failure = { name: 'DroppedError', message: 'an operator has dropped it' };
 
-interface OrderParts {
+interface EditParts {
   readonly outbox: ProposedOutbox;
   readonly nowMs: number;
   readonly newId: () => string;
@@ -21,7 +21,7 @@ interface OrderParts {
  *
  * @throws {FlotillaError} InvalidArgument
  */
-export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
+export function retryOrDropOf(call: Call): (parts: EditParts) => boolean {
   const [id] = argumentsOf(call, undefined);
   if (call.name !== 'retry' && call.name !== 'drop') throw badArgument('name', 'be retry or drop', call.name);
   if (typeof id !== 'string') throw badArgument('id', 'be the id of a timer, an effect or a message', id);
@@ -49,7 +49,7 @@ function dropRecords(outbox: ProposedOutbox, id: string): boolean {
   return outbox.reviseRecords((record) => (record.id === id || workOfTimer(record.id)?.id === id ? undefined : record));
 }
 
-function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredItem): void {
+function retry({ outbox, nowMs, newId }: EditParts, { suffix, item }: StoredItem): void {
   if (item.isCommand === true) return outbox.retryCommand({ suffix, item });
   // Its crashes stay on record, so an effect that is not mended runs alone, and is parked again after one more.
   const due = { ...item, parked: false, retryAtMs: undefined };
@@ -68,7 +68,7 @@ function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredIte
   }
 }
 
-function drop({ outbox, nowMs }: OrderParts, { suffix, item }: StoredItem): void {
+function drop({ outbox, nowMs }: EditParts, { suffix, item }: StoredItem): void {
   if (suffix.startsWith(FAILED_PREFIX)) return outbox.delete(suffix);
   const dropped = { ...item, dropped: true };
   // Only the receiver knows whether a message has run. If `failed` ran for one that has, a refund would create money.

@@ -24,7 +24,7 @@ export interface Executed {
 }
 
 /** The database on which a function runs. */
-export interface RunTarget {
+export interface CallTarget {
   readonly connection: PlainConnection;
   readonly reader: {
     read<T>(compiled: Compiled, run: (statement: NativeStatement) => T): T;
@@ -71,8 +71,8 @@ const BEGUN = 'flotilla_begun';
 const NESTED = 'flotilla_nested';
 
 /** Runs the statements of one call of a command or a query. Without `writes` it is a query, and may not write. */
-export class FunctionRun {
-  readonly #database: RunTarget;
+export class CallStatements {
+  readonly #database: CallTarget;
   readonly #writes: CommandWrites | undefined;
   readonly #cursors = new Set<Cursor>();
   #isInTransaction = false;
@@ -82,7 +82,7 @@ export class FunctionRun {
   #unsettledBy: Error | undefined;
   #hasEnded = false;
 
-  constructor(database: RunTarget, writes: CommandWrites | undefined) {
+  constructor(database: CallTarget, writes: CommandWrites | undefined) {
     this.#database = database;
     this.#writes = writes;
   }

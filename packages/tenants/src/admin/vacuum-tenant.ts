@@ -4,9 +4,9 @@ import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import { tenantName } from '../format/tenant-errors.js';
-import { WRITE_ORDER } from './order-formats.js';
+import { ADMIN_WRITE } from './admin-formats.js';
 import { factsOfTenant } from './tenant-facts.js';
-import { sendOrder, timeoutFor } from './tenant-orders.js';
+import { sendAdminRequest, timeoutFor } from './admin-requests.js';
 
 /** The size of a tenant before and after, in bytes. */
 interface Vacuumed {
@@ -22,10 +22,10 @@ export async function vacuumTenant(client: FlotillaClient, key: string, options:
     return facts.bytes;
   };
   const bytesBefore = await sizeNow();
-  const call = { name: 'vacuum', args: encode(WRITE_ORDER, { kind: 'vacuum' }) };
+  const call = { name: 'vacuum', args: encode(ADMIN_WRITE, { kind: 'vacuum' }) };
   try {
     const { timeoutMs = timeoutFor(bytesBefore) } = options;
-    await sendOrder(callerPartsOf(client), 'call', key, call, { ...options, timeoutMs });
+    await sendAdminRequest(callerPartsOf(client), 'call', key, call, { ...options, timeoutMs });
   } catch (error) {
     const isUnknown = isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
     throw isUnknown ? notReady('vacuum works once all members run release 0.9; nothing was changed') : error;

@@ -7,7 +7,7 @@ import type { ExtractedTenant } from '../backup/tenant-in-backup.js';
 import { tenantName } from '../format/tenant-errors.js';
 import { databaseOf } from '../format/tenant-record.js';
 import { timerWarning } from './missing-timers.js';
-import { canRestoreTimers, replaceTenant, restoreTenant, type SourceFile } from './tenant-orders.js';
+import { canRestoreTimers, replaceTenant, restoreTenant, type SourceFile } from './admin-requests.js';
 
 interface Source extends ExtractedTenant {
   readonly file: SourceFile;

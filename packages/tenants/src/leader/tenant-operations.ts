@@ -2,7 +2,7 @@ import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
-import type { OrderFacts, TenantWork } from '@flotilla/machine/internal';
+import type { WorkFacts, TenantWork } from '@flotilla/machine/internal';
 import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
 import type { MigrationList } from '../deploys/release.js';
@@ -26,11 +26,11 @@ import { QueryHistory } from './query-history.js';
 import { QueryWatch } from './query-watch.js';
 import {
   type CallsOfRequest,
-  type LoadOrder,
-  type MigrationOrder,
+  type LoadSpec,
+  type MigrationChoice,
   RECURSION_MS,
   type Run,
-  type RunOrder,
+  type RunSpec,
   type RunWatch,
 } from './runner.js';
 import { SizeLimits } from './size-limits.js';
@@ -54,7 +54,7 @@ interface RunParts {
   readonly proposer: ChangeProposer;
 }
 
-type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders' | 'facts'>;
+type Calls = Pick<RunSpec, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders' | 'facts'>;
 
 /** What is known of a tenant's next record before its file is compared. */
 interface Next extends Pick<TenantRecord, 'version' | 'migrations' | 'schema'> {
@@ -62,7 +62,7 @@ interface Next extends Pick<TenantRecord, 'version' | 'migrations' | 'schema'> {
 }
 
 /** Prepares a tenant, lets the runner work on it, and logs what that has changed. One call at a time for a tenant. */
-export class TenantRuns {
+export class TenantOperations {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
   readonly space: FreeSpace;
@@ -141,7 +141,7 @@ export class TenantRuns {
     tenant: PreparedTenant,
     jobs: readonly WriteJob[],
     unended: () => readonly WriteJob[],
-    facts?: OrderFacts,
+    facts?: WorkFacts,
   ): Promise<Ran> {
     const watch = new CommandWatch(this.stuck, tenant.key, jobs, unended);
     const recursionMs = this.#member.runner.blocks ? RECURSION_MS.command : Infinity;
@@ -168,13 +168,13 @@ export class TenantRuns {
   /** Runs queries on a file that is not the tenant's own, or on the runner's copy of it. */
   async queryCopy(
     tenant: PreparedTenant,
-    file: Pick<RunOrder, 'paths' | 'needsCopy'> & { readonly record: TenantRecord },
+    file: Pick<RunSpec, 'paths' | 'needsCopy'> & { readonly record: TenantRecord },
     jobs: readonly ReadJob[],
   ): Promise<Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'>> {
     const [{ runner }, { key }, { paths, record, needsCopy }] = [this.#member, tenant, file];
     const watch = new QueryWatch(this, { key, pages: record.pages }, jobs, runner.blocks);
     const calls: Calls = queriesOf(jobs, watch);
-    const order = {
+    const spec = {
       ...calls,
       ...this.#limits.ofRun(tenant),
       key,
@@ -184,8 +184,8 @@ export class TenantRuns {
       mustMigrate: false,
       version: record.version,
     };
-    using run = await runner.run(order, watch);
-    this.#meter.record(key, order, run);
+    using run = await runner.run(spec, watch);
+    this.#meter.record(key, spec, run);
     watch.ended(run);
     return run;
   }
@@ -200,9 +200,9 @@ export class TenantRuns {
     if (mustMigrate) this.failedMigrations.checkDue(key, attempt);
     // A query of a missing tenant changes nothing.
     if (isMigration || (mustMigrate && calls.kind === 'commands')) this.#deploys.checkAccepted();
-    const order = {
+    const spec = {
       ...calls,
-      ...(mustMigrate && this.#migrationOrder(tenant)),
+      ...(mustMigrate && this.#migrationChoice(tenant)),
       key,
       paths: replica.files.pathsOf(key),
       record,
@@ -216,13 +216,13 @@ export class TenantRuns {
         given.checkBeforeRun();
       },
       threadGivenUp: (call, isStillRunning) => {
-        if (record !== undefined) this.#checks.noteLocked(order.paths.file);
+        if (record !== undefined) this.#checks.noteLocked(spec.paths.file);
         given.threadGivenUp(call, isStillRunning);
       },
     };
     const begunAt = runtime.now();
     try {
-      const run = await this.#checks.run(tenant, () => runner.run({ ...order, ...this.#limits.ofRun(tenant) }, watch));
+      const run = await this.#checks.run(tenant, () => runner.run({ ...spec, ...this.#limits.ofRun(tenant) }, watch));
       this.#meter.record(key, calls, run);
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
@@ -260,12 +260,12 @@ export class TenantRuns {
   }
 
   /** Reads and migrates a file that is to replace the tenant. */
-  async load(tenant: PreparedTenant, order: Pick<LoadOrder, 'path' | 'baseline'>): Promise<Ran> {
+  async load(tenant: PreparedTenant, spec: Pick<LoadSpec, 'path' | 'baseline'>): Promise<Ran> {
     this.#deploys.checkAccepted();
     const usual = this.#limits.of(tenant);
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, tenant.record?.pages ?? 0) };
-    const run = await this.#member.runner.load({ ...order, ...this.#migrationOrder(tenant), limit });
+    const run = await this.#member.runner.load({ ...spec, ...this.#migrationChoice(tenant), limit });
     const ran = this.#ran(tenant, run, { version: this.#newVersion(), ...notedOf(tenant.wanted), keptPages: 0 });
     const log = async (payload: Payload): Promise<boolean> => {
       const isApplied = await ran.log(payload);
@@ -279,13 +279,13 @@ export class TenantRuns {
   async vacuum(tenant: PreparedTenant): Promise<Ran> {
     const { key, replica, record } = tenant;
     invariant(record !== undefined, 'only a tenant that exists is vacuumed');
-    const order = { key, paths: replica.files.pathsOf(key), record };
-    const run = await this.#checks.run(tenant, () => this.#member.runner.load(order));
+    const spec = { key, paths: replica.files.pathsOf(key), record };
+    const run = await this.#checks.run(tenant, () => this.#member.runner.load(spec));
     const { migrations, schema } = record;
     return this.#ran(tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
   }
 
-  #migrationOrder({ wanted }: PreparedTenant): MigrationOrder {
+  #migrationChoice({ wanted }: PreparedTenant): MigrationChoice {
     const { own, reverted } = this.#deploys;
     return {
       given: wanted.schema === own.schema ? undefined : { schema: wanted.schema, migrations: wanted.migrations },

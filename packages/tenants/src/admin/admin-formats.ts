@@ -1,10 +1,10 @@
-// The arguments of an operator's orders, which travel as calls with the question `tenant`.
+// The arguments of an operator's requests, which travel as calls with the question `tenant`.
 import { type Codec, rest, union, utf8, varint } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 
-export const NOT_AN_ORDER: ReturnType<typeof malformed> = malformed('an order for a tenant');
+export const NOT_AN_ADMIN_REQUEST: ReturnType<typeof malformed> = malformed('an admin request for a tenant');
 
-export type WriteOrder =
+export type AdminWrite =
   /** A part of a file. Its outcome is false if the leader lacks the earlier ones. */
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number; readonly bytes: Uint8Array }
   /** Its outcome is false if the leader lacks the upload. */
@@ -28,7 +28,7 @@ export const BELOW_LEVEL = 'below level';
 
 const id = utf8(32);
 
-export const WRITE_ORDER: Codec<WriteOrder> = union('order for a tenant', {
+export const ADMIN_WRITE: Codec<AdminWrite> = union('admin request for a tenant', {
   upload: [0, { id, offset: varint, bytes: rest }],
   replace: [1, { id, size: varint, baseline: varint }],
   vacuum: [2, {}],

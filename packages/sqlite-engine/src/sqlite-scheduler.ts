@@ -1,13 +1,13 @@
 import { invalidConfig, notReady, shown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type {
-  LoadOrder,
+  LoadSpec,
   Run,
-  RunOrder,
+  RunSpec,
   RunWatch,
   TenantCode,
   TenantRunner,
-  VacuumOrder,
+  VacuumSpec,
 } from '@flotilla/tenants/internal';
 import { isSameFunction } from './code/function-text.js';
 import { digestOfOwnFiles } from './code/own-files.js';
@@ -16,7 +16,7 @@ import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
 import { openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
 import { differsInOrder } from './running/empty-database.js';
-import { EventLoopRunner } from './running/event-loop-runner.js';
+import { TimeSlices } from './running/time-slices.js';
 import { checkTriggers } from './running/lost-triggers.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { connectionNameOf, type EngineSettings, TenantEngine } from './running/tenant-engine.js';
@@ -44,7 +44,7 @@ export interface RunnerSettings extends EngineSettings {
 }
 
 /** Runs the calls of a member's tenants: in threads if it has their module, and otherwise on the event loop. */
-export class SqliteRunner implements TenantRunner {
+export class SqliteScheduler implements TenantRunner {
   /** With a module, its release is final once `start` has resolved. */
   code: TenantCode;
   readonly blocks: boolean;
@@ -52,7 +52,7 @@ export class SqliteRunner implements TenantRunner {
   readonly #functions: TenantFunctions;
   readonly #origin: CodeOrigin;
   readonly #runtime: Runtime;
-  readonly #eventLoop: EventLoopRunner;
+  readonly #eventLoop: TimeSlices;
   /** Without a module, it only loads files. */
   readonly #pool: ThreadPool | undefined;
   readonly #scratch: string;
@@ -63,7 +63,7 @@ export class SqliteRunner implements TenantRunner {
 
   constructor({ runtime, functions, threadSource, release, ...settings }: RunnerSettings) {
     this.#runtime = runtime;
-    this.#eventLoop = new EventLoopRunner(runtime);
+    this.#eventLoop = new TimeSlices(runtime);
     this.#engine = new TenantEngine(settings, functions, runtime);
     this.#share = this.#engine.share = settings.share;
     const threads =
@@ -121,29 +121,29 @@ export class SqliteRunner implements TenantRunner {
     return this.#pool?.isReleasing === true;
   }
 
-  async run(order: RunOrder, watch?: RunWatch): Promise<Run> {
+  async run(spec: RunSpec, watch?: RunWatch): Promise<Run> {
     if (!(this.#isGuarded ||= checkGuard(this.#scratch))) throw notReady('the disk of this member is full');
-    const name = order.requests[0]?.calls[0]?.name ?? MIGRATION;
+    const name = spec.requests[0]?.calls[0]?.name ?? MIGRATION;
     if (this.blocks || this.#pool === undefined)
-      return this.#eventLoop.run(name, () => (watch?.checkBeforeRun(), this.#engine.run(order)));
+      return this.#eventLoop.run(name, () => (watch?.checkBeforeRun(), this.#engine.run(spec)));
     // Arguments are views of whole frames, which would be copied to the thread with them.
-    const requests = order.requests.map(({ caller, origin, calls }) => ({
+    const requests = spec.requests.map(({ caller, origin, calls }) => ({
       caller,
       origin,
       calls: calls.map((call) => ({ name: call.name, args: new Uint8Array(call.args) })),
     }));
     return this.#pool.run({
-      question: { kind: 'run', order: { ...order, requests } },
+      question: { kind: 'run', spec: { ...spec, requests } },
       name,
-      path: connectionNameOf(order),
+      path: connectionNameOf(spec),
       watch,
     });
   }
 
-  load(order: LoadOrder | VacuumOrder): Promise<Run> {
+  load(spec: LoadSpec | VacuumSpec): Promise<Run> {
     return (
-      this.#pool?.run({ question: { kind: 'load', order }, name: LOAD, path: undefined, watch: undefined }) ??
-      this.#eventLoop.run(LOAD, () => this.#engine.load(order))
+      this.#pool?.run({ question: { kind: 'load', spec }, name: LOAD, path: undefined, watch: undefined }) ??
+      this.#eventLoop.run(LOAD, () => this.#engine.load(spec))
     );
   }
 

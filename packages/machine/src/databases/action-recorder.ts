@@ -1,6 +1,6 @@
-// SQL may run in a thread, which cannot read the store. So a command of a tenant only records what it orders, and its
-// leader then carries that out with the code of typed machines. Both must arrive at the same ids and answers, since the
-// command may have stored them in its rows.
+// SQL may run in a thread, which cannot read the store. So a command of a tenant only records its actions: its calls
+// of `schedule`, `cancel`, `effect`, `send` and `remove`. The leader then carries them out with the code of typed
+// machines. Both passes must arrive at the same ids and answers, since the command may have stored them in its rows.
 import { toHex } from '@flotilla/bytes';
 import { invariant } from '@flotilla/errors';
 import { checkSize, invalidArgument } from '@flotilla/errors/internal';
@@ -15,7 +15,7 @@ type Method = 'schedule' | 'cancel' | 'effect' | 'send' | 'remove';
 type Methods = Record<Method, (...args: unknown[]) => unknown>;
 
 /** One call of a function of `db`. A `cancel` that has found nothing is none. */
-export interface Order {
+export interface Action {
   /** The index of its command in the batch. */
   readonly call: number;
   readonly method: Method;
@@ -25,7 +25,7 @@ export interface Order {
 }
 
 /** What the commands of one batch know about the timers and effects of their tenant. */
-export interface OrderFacts {
+export interface WorkFacts {
   /** In ms since 1970. */
   readonly nowMs: number;
   /** See `Head`. */
@@ -38,9 +38,9 @@ export interface OrderFacts {
   readonly knowsAll: boolean;
 }
 
-/** What the commands of one batch have ordered, without those that have failed. */
-export interface RecordedOrders {
-  readonly orders: readonly Order[];
+/** The actions of one batch, without those of commands that have failed. */
+export interface RecordedActions {
+  readonly actions: readonly Action[];
   /** What `cancel` has assumed about ids that the facts lack. The run counts only if all of it is true. */
   readonly guesses: ReadonlyMap<string, boolean>;
   /** The timers for which commands of the batch have run, and which later ones have tried to cancel. */
@@ -54,13 +54,13 @@ export interface CommandOrigin {
 }
 
 /** What `db` has of `this`. */
-export type OrderContext = Pick<CommandContext, Method | 'now' | 'sender' | 'resultLost'>;
+export type ActionContext = Pick<CommandContext, Method | 'now' | 'sender' | 'resultLost'>;
 
-/** A batch takes no further command once its orders have this size, so that they fit into its entry. */
+/** A batch takes no further command once its actions have this size, so that they fit into its entry. */
 const BATCH_BYTES = 32 * 1_024;
 /** It only bounds the memory. The leader applies the lower limits of typed machines. */
 const COMMAND_BYTES_MAX = 2 * 1_048_576;
-const ORDER_BYTES = 16;
+const ACTION_BYTES = 16;
 const ID_BYTES = 16;
 const NOTHING = (): undefined => undefined;
 
@@ -69,23 +69,23 @@ export function timeOfCommand(nowMs: number, dueTimer: string | undefined): numb
   return dueTimer === undefined ? nowMs : Math.max(nowMs, timeOfTimer(dueTimer));
 }
 
-/** Gives a recorded order to the context of a typed command, which makes its ids by the record too. */
-export function carryOut({ method, args, id }: Order, context: CommandContext): void {
+/** Gives a recorded action to the context of a typed command, which makes its ids by the record too. */
+export function carryOut({ method, args, id }: Action, context: CommandContext): void {
   const result = (context as unknown as Methods)[method](...(decodeValue(args) as unknown[]));
   invariant(
     method === 'remove' || result === (method === 'cancel' || id),
-    'an order has the same result in both passes',
+    'an action has the same result in both passes',
   );
 }
 
-/** Records the orders of one batch. They can be undone, as its writes can. */
-export class OrderBook implements RecordedOrders {
-  readonly orders: Order[] = [];
+/** Records the actions of one batch. They can be undone, as its writes can. */
+export class ActionRecorder implements RecordedActions {
+  readonly actions: Action[] = [];
   readonly guesses: Map<string, boolean> = new Map();
   readonly cancelledAfterRun: Set<string> = new Set();
   /** The index of the command that has run for each timer. */
   readonly #callsOfTimers = new Map<string, number>();
-  readonly #facts: OrderFacts;
+  readonly #facts: WorkFacts;
   readonly #commands: AnyMachine['commands'];
   readonly #runtime: Pick<Runtime, 'randomBytes'>;
   /** Whether an id waits, as far as this batch has changed that. */
@@ -96,7 +96,7 @@ export class OrderBook implements RecordedOrders {
   /** The index of the command that is running. */
   #running: number | undefined;
 
-  constructor(facts: OrderFacts, commands: object, runtime: Pick<Runtime, 'randomBytes'>) {
+  constructor(facts: WorkFacts, commands: object, runtime: Pick<Runtime, 'randomBytes'>) {
     this.#facts = facts;
     this.#commands = commands as AnyMachine['commands'];
     this.#runtime = runtime;
@@ -114,28 +114,28 @@ export class OrderBook implements RecordedOrders {
   }
 
   /** Returns the functions for one command. They work until `end`. */
-  begin(call: number, { sender, dueTimer }: CommandOrigin = {}): OrderContext {
+  begin(call: number, { sender, dueTimer }: CommandOrigin = {}): ActionContext {
     const [now, bytesBefore] = [timeOfCommand(this.#facts.nowMs, dueTimer), this.#bytes];
     this.#running = call;
     if (dueTimer !== undefined) {
       this.#changed.set(dueTimer, false);
       this.#callsOfTimers.set(dueTimer, call);
     }
-    const order = (method: Method, args: unknown[]): never => {
+    const action = (method: Method, args: unknown[]): never => {
       if (this.#running !== call) throw invalidArgument('db', 'can be used only until its command or query returns');
-      checkSize('the orders of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
+      checkSize('the timers, effects and messages of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
       return this.#record(call, method, args, now) as never;
     };
     return {
       now,
       sender,
       resultLost: dueTimer !== undefined && workOfTimer(dueTimer)?.resultLost === true,
-      schedule: (...args) => order('schedule', args),
+      schedule: (...args) => action('schedule', args),
       // A column without a timer has NULL.
-      cancel: (id) => order('cancel', [id ?? undefined]),
-      effect: (...args) => order('effect', args),
-      send: (...args: unknown[]) => order('send', args),
-      remove: () => order('remove', []),
+      cancel: (id) => action('cancel', [id ?? undefined]),
+      effect: (...args) => action('effect', args),
+      send: (...args: unknown[]) => action('send', args),
+      remove: () => action('remove', []),
     };
   }
 
@@ -143,10 +143,10 @@ export class OrderBook implements RecordedOrders {
     this.#running = undefined;
   }
 
-  /** Takes back all orders but the first `count`. */
+  /** Takes back all actions but the first `count`. */
   undo(count: number): void {
-    for (const { method, args, id } of this.orders.splice(count).toReversed()) {
-      this.#bytes -= ORDER_BYTES + args.length;
+    for (const { method, args, id } of this.actions.splice(count).toReversed()) {
+      this.#bytes -= ACTION_BYTES + args.length;
       if (method === 'remove') this.#removals--;
       if (method === 'schedule') this.#timersSet--;
       if (method === 'schedule' || method === 'effect' || method === 'cancel')
@@ -160,15 +160,15 @@ export class OrderBook implements RecordedOrders {
     if (id !== undefined && (this.#callsOfTimers.get(id) ?? call) < call) this.cancelledAfterRun.add(id);
     if (method === 'cancel' && (id === undefined || !this.#isWaiting(id))) return false;
     const args = encodeValue(given, 'arguments');
-    this.orders.push({ call, method, args, id: id ?? '' });
-    this.#bytes += ORDER_BYTES + args.length;
+    this.actions.push({ call, method, args, id: id ?? '' });
+    this.#bytes += ACTION_BYTES + args.length;
     if (method === 'remove') this.#removals++;
     else if (method !== 'send') this.#changed.set(id as string, method !== 'cancel');
     if (method === 'schedule') this.#timersSet++;
     return method === 'cancel' || id;
   }
 
-  /** It checks the arguments of one order, and makes its id. */
+  /** It checks the arguments of one action, and makes its id. */
   #checkedContext(now: number): Methods {
     const effects = Object.fromEntries(this.#facts.effects.map((name) => [name, NOTHING]));
     const { context } = runContext(

@@ -7,7 +7,7 @@ import type { EngineRun } from './engine-run.js';
 const SLICE_MS = 8;
 
 /** Runs an engine on the event loop, a few runs in each turn. */
-export class EventLoopRunner {
+export class TimeSlices {
   readonly #runtime: Runtime;
   readonly #held = new HeldChanges(() => this.#waiting.splice(0).forEach((wake) => wake()));
   readonly #waiting: (() => void)[] = [];

@@ -1,24 +1,24 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { OrderBook } from './order-book.js';
+import { ActionRecorder } from './action-recorder.js';
 
 function openBook() {
   const facts = { nowMs: 1_000, timersSet: 0, effects: [], waiting: new Map(), knowsAll: true };
-  const book = new OrderBook(facts, { ring: () => undefined }, new VirtualWorld().createRuntime());
-  return { book, db: book.begin(0) };
+  const recorder = new ActionRecorder(facts, { ring: () => undefined }, new VirtualWorld().createRuntime());
+  return { recorder, db: recorder.begin(0) };
 }
 
 test('after a rollback, cancel does not find a timer that was set since the savepoint', () => {
-  const { book, db } = openBook();
+  const { recorder, db } = openBook();
   const id = db.schedule(5_000, 'ring');
-  book.undo(0);
+  recorder.undo(0);
   expect(db.cancel(id)).toBe(false);
 });
 
 test('after a rollback, cancel finds a timer again that was cancelled since the savepoint', () => {
-  const { book, db } = openBook();
+  const { recorder, db } = openBook();
   const id = db.schedule(5_000, 'ring');
   db.cancel(id);
-  book.undo(1);
+  recorder.undo(1);
   expect(db.cancel(id)).toBe(true);
 });

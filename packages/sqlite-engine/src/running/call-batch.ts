@@ -1,6 +1,6 @@
-import { OrderBook } from '@flotilla/machine/internal';
+import { ActionRecorder } from '@flotilla/machine/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { type CallNote, PAGE_BYTES, type Run, type RunOrder } from '@flotilla/tenants/internal';
+import { type CallNote, PAGE_BYTES, type Run, type RunSpec } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { boundValues } from './bounded-rows.js';
 import { sqliteMessageOf } from './call-notes.js';
@@ -12,7 +12,7 @@ export const BATCH = { ms: 20, outcomeBytes: 65_536 } as const;
 
 /** The calls of a batch, and where they run. */
 export interface Batch {
-  readonly order: RunOrder;
+  readonly spec: RunSpec;
   readonly functions: TenantFunctions;
   readonly runtime: Runtime;
   /** It takes at most this many of the first calls. */
@@ -28,26 +28,26 @@ export type BatchResult = Pick<Run, 'outcomes' | 'recorded' | 'calls'>;
 
 /** @throws the failure of the connection */
 export function runBatch(connection: PlainConnection, batch: Batch): BatchResult {
-  const { order, functions, runtime } = batch;
-  const { kind, requests, limit, facts } = order;
-  using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (order.record?.pages ?? 0)) : undefined;
-  const newBook = (): OrderBook | undefined => facts && new OrderBook(facts, functions.commands, runtime);
-  let book = newBook();
+  const { spec, functions, runtime } = batch;
+  const { kind, requests, limit, facts } = spec;
+  using _ = kind === 'queries' ? boundValues(connection.native, PAGE_BYTES * (spec.record?.pages ?? 0)) : undefined;
+  const newRecorder = (): ActionRecorder | undefined => facts && new ActionRecorder(facts, functions.commands, runtime);
+  let recorder = newRecorder();
   const notes: CallNote[] = [];
-  let calls = callsOf(batch, book, notes);
+  let calls = callsOf(batch, recorder, notes);
   let outcomes =
     kind === 'commands'
       ? runTogether(connection, functions.commands, calls, { limit, isLast: endOfBatch(runtime) })
       : undefined;
   if (outcomes === undefined) {
-    // The shared transaction was undone, and so are its orders.
-    if (book !== undefined && calls.length > 1) calls = callsOf(batch, (book = newBook()), notes);
+    // The shared transaction was undone, and so are its actions.
+    if (recorder !== undefined && calls.length > 1) calls = callsOf(batch, (recorder = newRecorder()), notes);
     outcomes = runEach(connection, batch, calls);
   }
   const left = outcomes;
   const recorded =
-    book !== undefined && book.orders.length + book.guesses.size + book.cancelledAfterRun.size > 0
-      ? { orders: book.orders, guesses: book.guesses, cancelledAfterRun: book.cancelledAfterRun }
+    recorder !== undefined && recorder.actions.length + recorder.guesses.size + recorder.cancelledAfterRun.size > 0
+      ? { actions: recorder.actions, guesses: recorder.guesses, cancelledAfterRun: recorder.cancelledAfterRun }
       : undefined;
   return {
     outcomes: requests.map((request) => left.splice(0, request.calls.length)).filter(({ length }) => length > 0),
@@ -57,10 +57,10 @@ export function runBatch(connection: PlainConnection, batch: Batch): BatchResult
 }
 
 /** @param notes Gets one for each call that ends, in the place of that of an earlier run */
-function callsOf(batch: Batch, book: OrderBook | undefined, notes: CallNote[]): TenantCall[] {
+function callsOf(batch: Batch, recorder: ActionRecorder | undefined, notes: CallNote[]): TenantCall[] {
   let begunAt = 0;
-  const { order, runtime, callerReaders } = batch;
-  const [{ key, requests, recursionMs }, nowMs] = [order, Math.floor(runtime.wallClock())];
+  const { spec, runtime, callerReaders } = batch;
+  const [{ key, requests, recursionMs }, nowMs] = [spec, Math.floor(runtime.wallClock())];
   return requests
     .flatMap(({ caller, origin, calls }) => calls.map((call) => ({ caller, origin, call })))
     .slice(0, batch.callsMax)
@@ -70,7 +70,7 @@ function callsOf(batch: Batch, book: OrderBook | undefined, notes: CallNote[]): 
       call,
       recursionMs,
       nowMs,
-      orders: book && { book, index, origin },
+      actions: recorder && { recorder, index, origin },
       begin() {
         begunAt = runtime.now();
         return batch.begin(index);
@@ -84,14 +84,14 @@ function callsOf(batch: Batch, book: OrderBook | undefined, notes: CallNote[]): 
 
 function runEach(
   connection: PlainConnection,
-  { order, functions, runtime }: Batch,
+  { spec, functions, runtime }: Batch,
   calls: readonly TenantCall[],
 ): Uint8Array[] {
   const [outcomes, isLast] = [[] as Uint8Array[], endOfBatch(runtime)];
   for (const [at, call] of calls.entries()) {
     const outcome =
-      order.kind === 'commands'
-        ? runCommand(connection, functions.commands, call, order.limit)
+      spec.kind === 'commands'
+        ? runCommand(connection, functions.commands, call, spec.limit)
         : runQuery(connection, functions.queries, call);
     outcomes.push(outcome);
     if (isLast(outcome, calls[at + 1])) break;
@@ -106,5 +106,5 @@ function endOfBatch(runtime: Runtime): (outcome: Uint8Array, next: TenantCall | 
   return ({ length }, next) =>
     (bytes += length) > BATCH.outcomeBytes ||
     runtime.now() > until ||
-    next?.orders?.book.takes(next.orders.origin) === false;
+    next?.actions?.recorder.takes(next.actions.origin) === false;
 }

@@ -2,7 +2,7 @@
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
 import { callOf } from '@flotilla/machine-format/internal';
-import { sendOrder } from './tenant-orders.js';
+import { sendAdminRequest } from './admin-requests.js';
 
 /** The name of the query. A runner has it beside the program's. */
 export const READ_ROWS = 'flotilla: read rows';
@@ -33,5 +33,5 @@ export async function rowsOfTenant(
   question: RowsQuestion,
   options: InstanceOptions,
 ): Promise<TenantRows> {
-  return (await sendOrder(parts, 'query', key, callOf(READ_ROWS, [question]), options)) as TenantRows;
+  return (await sendAdminRequest(parts, 'query', key, callOf(READ_ROWS, [question]), options)) as TenantRows;
 }

@@ -16,7 +16,7 @@ const LAYERS = [
   ['idempotency'],
   ['gateway', 'http', 'machine'],
   ['tenants'],
-  ['sqlite-engine'],
+  ['sqlite-engine', 'backups'],
   ['testing', 'node', 'tabs'],
   ['simulator', 'sqlite'],
   ['flotilla'],

@@ -2,6 +2,7 @@
 // Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
 export { isSpiffeId } from '@flotilla/routing/internal';
 export { canonicalOrigin, LOCAL_ORIGINS } from '@flotilla/transport/internal/multiplex';
+export { BACKUP_VARIABLES } from './backups/backup-variables.js';
 export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
 export { certificateHosts } from './certificates/certificate-hosts.js';
 export type { CertificateStatus } from './certificates/certificate-reloader.js';

@@ -139,7 +139,7 @@ const NO_FOLDER_SYNC: ReadonlySet<string> = new Set(['EBADF', 'EINVAL']);
  * Makes the names in a folder durable. Windows and some file systems offer no call for this; there, it depends on the
  * journal of the file system.
  */
-async function syncFolder(folder: string): Promise<void> {
+export async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await retried('open', () => openFile(folder, constants.O_RDONLY));
   try {

@@ -1,3 +1,4 @@
+import { BACKUP_VARIABLES } from '@flotilla/node/internal';
 import { GIVEN_HEAP_VARIABLE, SERVER_DEFAULTS } from '@flotilla/node/internal/server';
 import { NODE_SETTINGS } from './node-settings.js';
 import type { Setting } from './setting.js';
@@ -147,4 +148,5 @@ export const OTHER_VARIABLES: readonly string[] = [
   'FLOTILLA_LOCK_TOKEN',
   'FLOTILLA_LOCK_MARKS',
   GIVEN_HEAP_VARIABLE,
+  ...Object.values(BACKUP_VARIABLES),
 ];

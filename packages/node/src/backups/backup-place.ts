@@ -1,0 +1,106 @@
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { BackupPlace, ObjectStore } from '@flotilla/backups/internal';
+import { invalidConfig, isRecord } from '@flotilla/errors/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { parsePath } from '../files/parse-path.js';
+import { BACKUP_TOOLS } from './backup-tools.js';
+import { BACKUP_VARIABLES as VARIABLES } from './backup-variables.js';
+import { parseBucketAddress } from './bucket-address.js';
+import { type BucketCredentials, checkedCredentials } from './bucket-credentials.js';
+import { BucketStore } from './bucket-store.js';
+import { FolderStore } from './folder-store.js';
+
+/** The secrets that backups need. */
+export interface BackupAccess {
+  /** The keys of a bucket. A folder needs no keys. */
+  readonly credentials?: BucketCredentials | undefined;
+  /** A random text of 32 to 1,024 characters, such as the output of `openssl rand -base64 32`. */
+  readonly encryptionKey?: string | undefined;
+}
+
+const LOCATION_CHARACTERS_MAX = 800;
+const KEY_CHARACTERS_MIN = 32;
+const KEY_CHARACTERS_MAX = 1024;
+
+/**
+ * The folder or the bucket at a location. Reads and writes nothing. No error repeats a secret or a URL.
+ *
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function backupPlaceOf(location: string | URL, access: BackupAccess): BackupPlace {
+  if (
+    !isRecord(access as unknown) ||
+    Object.keys(access).some((name) => name !== 'credentials' && name !== 'encryptionKey')
+  ) {
+    throw invalidConfig('backups', 'the access may contain only credentials and encryptionKey');
+  }
+  const credentials = access.credentials === undefined ? undefined : checkedCredentials(access.credentials);
+  const encryptionKey = access.encryptionKey === undefined ? undefined : checkedEncryptionKey(access.encryptionKey);
+  return { store: storeAt(location, credentials), tools: BACKUP_TOOLS, encryptionKey };
+}
+
+/** The access that the variables FLOTILLA_BACKUP_* give. An empty variable counts as unset. @throws InvalidConfig */
+export function backupAccessFromEnvironment(env: Readonly<Record<string, string | undefined>>): BackupAccess {
+  const read = (name: keyof typeof VARIABLES): string | undefined => env[VARIABLES[name]] || undefined;
+  const [accessKeyId, secretAccessKey, encryptionKey] = [
+    read('accessKeyId'),
+    read('secretAccessKey'),
+    read('encryptionKey'),
+  ];
+  if (accessKeyId === undefined && secretAccessKey === undefined) return { encryptionKey };
+  if (accessKeyId === undefined)
+    throw invalidConfig(VARIABLES.accessKeyId, `is needed with ${VARIABLES.secretAccessKey}`);
+  if (secretAccessKey === undefined)
+    throw invalidConfig(VARIABLES.secretAccessKey, `is needed with ${VARIABLES.accessKeyId}`);
+  return {
+    credentials: { accessKeyId, secretAccessKey, sessionToken: read('sessionToken'), region: read('region') },
+    encryptionKey,
+  };
+}
+
+/** Whether a location is the URL of a bucket, or is meant as one. A Windows drive has only one letter. */
+export function isBucketLocation(location: string | URL): boolean {
+  return /^\s*(?!file:)[a-z][a-z\d+]+:\//i.test(String(location));
+}
+
+function storeAt(location: unknown, credentials: BucketCredentials | undefined): ObjectStore {
+  const text = location instanceof URL ? location.href : location;
+  if (typeof text !== 'string' || text.trim() === '' || text.length > LOCATION_CHARACTERS_MAX) {
+    throw invalidConfig(
+      'backups',
+      `must name a folder or the URL of a bucket, in 1 to ${LOCATION_CHARACTERS_MAX} characters`,
+    );
+  }
+  if (isBucketLocation(text)) {
+    const address = parseBucketAddress(text.trim());
+    if (credentials !== undefined) return new BucketStore(address, credentials, systemRuntime);
+    const variables = `${VARIABLES.accessKeyId} and ${VARIABLES.secretAccessKey}`;
+    throw invalidConfig(
+      'credentials',
+      `a bucket needs keys. A program gives credentials; the command reads ${variables}`,
+    );
+  }
+  if (credentials !== undefined && /^[\w-]+([.:@][\w-]+)+\//.test(text)) {
+    throw invalidConfig(
+      'backups',
+      'the location looks like a URL without https://. If it is a folder, begin it with ./',
+    );
+  }
+  return new FolderStore(resolve(/^file:/i.test(text) ? folderOfUrl(text) : parsePath(text, 'backups')), systemRuntime);
+}
+
+function folderOfUrl(url: string): string {
+  try {
+    return fileURLToPath(url);
+  } catch {
+    throw invalidConfig('backups', 'the file: URL does not name a folder of this computer');
+  }
+}
+
+function checkedEncryptionKey(key: unknown): string {
+  const trimmed = typeof key === 'string' ? key.trim() : '';
+  if (trimmed.length >= KEY_CHARACTERS_MIN && trimmed.length <= KEY_CHARACTERS_MAX) return trimmed;
+  const must = `must be a random text of ${KEY_CHARACTERS_MIN} to ${KEY_CHARACTERS_MAX} characters`;
+  throw invalidConfig('encryptionKey', `${must}. Make a key with: openssl rand -base64 32`);
+}

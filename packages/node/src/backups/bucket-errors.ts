@@ -1,0 +1,68 @@
+import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
+import { printable } from '../log/printable.js';
+import type { BucketKeys } from './bucket-credentials.js';
+import { textOf } from './bucket-xml.js';
+
+/** An answer of a bucket's server that is not a success. */
+export interface Refusal {
+  readonly method: string;
+  /** The URL of the object or of the folder. */
+  readonly name: string;
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: string;
+}
+
+const SHOWN_CHARACTERS_MAX = 200;
+const WRONG_KEY = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|TokenRefreshRequired)$/;
+const WRONG_REGION = /^(AuthorizationHeaderMalformed|InvalidRegion(Name)?|IllegalLocationConstraintException)$/;
+const FULL = /Quota|StorageFull|InsufficientStorage|CapExceeded|NotEnoughSpace/i;
+const PASSING = /^(RequestTimeout|BadDigest|IncompleteBody|OperationAborted)$/;
+
+/** Text from outside, without the keys, short, and harmless for a terminal. */
+export function harmless(text: string, { accessKeyId, secretAccessKey, sessionToken }: BucketKeys): string {
+  const secrets = [accessKeyId, secretAccessKey, ...(sessionToken === undefined ? [] : [sessionToken])]
+    .flatMap((secret) => [secret, encodeURIComponent(secret)])
+    .toSorted((first, second) => second.length - first.length);
+  const hidden = secrets.reduce((rest, secret) => rest.replaceAll(secret, '…'), text);
+  return printable(hidden.slice(0, SHOWN_CHARACTERS_MAX));
+}
+
+/** Whether the same request may succeed a little later. */
+export function isPassing({ status, body }: Refusal): boolean {
+  const code = textOf(body, 'Code') ?? '';
+  if (status === 501 || status === 507 || FULL.test(code)) return false;
+  return status >= 500 || status === 429 || status === 408 || PASSING.test(code);
+}
+
+export function refusalError({ method, name, status, headers, body }: Refusal, keys: BucketKeys): FlotillaError {
+  const code = textOf(body, 'Code') ?? '';
+  const told = [code, textOf(body, 'Message') ?? ''].filter((text) => text !== '').join(': ');
+  const what = `${method} ${name} failed with status ${status}${told === '' ? '' : ` (${harmless(told, keys)})`}`;
+  if ((status >= 300 && status < 400) || WRONG_REGION.test(code)) {
+    const region = headers.get('x-amz-bucket-region') ?? textOf(body, 'Region');
+    const endpoint = textOf(body, 'Endpoint') ?? headers.get('location')?.split('?')[0];
+    const named = [
+      ...(region === undefined ? [] : [`. The server names the region ${harmless(region, keys)}`]),
+      ...(endpoint === undefined ? [] : [`. The server names the endpoint ${harmless(endpoint, keys)}`]),
+    ];
+    return invalidConfig('backups', `${what}${named.join('')}. Correct the URL, or the region of the credentials`);
+  }
+  if (code === 'NoSuchBucket') return invalidConfig('backups', `${what}. Create the bucket, or correct the URL`);
+  if (code === 'RequestTimeTooSkewed') return unauthorized(`${what}. Correct the clock of this computer`);
+  if (status === 401 || WRONG_KEY.test(code)) return unauthorized(`${what}. Check the credentials and their region`);
+  if (status === 507 || FULL.test(code)) {
+    const message = `${what}. Raise the quota of the bucket, or lower keepDays`;
+    return new FlotillaError('StorageFull', { message, details: { path: name } });
+  }
+  if (status === 403) {
+    const message = `${what}. Backups need the rights to list, get, put and delete objects; a restore needs list and get`;
+    return new FlotillaError('PermissionDenied', { message, details: { action: `${method} ${name}` } });
+  }
+  if (status >= 500 || status === 429) {
+    const message = `${what}. Check the server of the bucket`;
+    return new FlotillaError('StorageFailed', { message, details: { operation: method, path: name } });
+  }
+  return unexpectedResponse(name, `${what}. Check that the URL has the form https://HOST/BUCKET/PREFIX`);
+}

@@ -1,3 +1,9 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export type { BackupPlace, BackupTools, Cipher } from './store/backup-place.js';
 export type { ByteRange, Listing, ObjectStore, StoredObject } from './store/object-store.js';
+export { type ListedPoint, listPoints } from './reader/list-points.js';
+export { openPoint, type PointOptions, type RestorePoint } from './reader/open-point.js';
+export { AutomaticBackups } from './schedule/automatic-backups.js';
+export type { BackupSettings, BackupsReport } from './schedule/backup-settings.js';
+export { retentionOf } from './schedule/retention.js';
+export { OUTPUT_LIMITS } from './writer/run-output.js';

@@ -1,5 +1,17 @@
 import { ByteReader, type ByteWriter } from '@flotilla/bytes';
-import { blob, type Codec, decode, encode, flag, rest, struct, varint } from '@flotilla/bytes/internal';
+import {
+  blob,
+  type Codec,
+  decode,
+  encode,
+  flag,
+  list,
+  rest,
+  struct,
+  trailing,
+  union,
+  varint,
+} from '@flotilla/bytes/internal';
 import { unreadable } from './command-codec.js';
 import { STORED_KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
 import type { KeyValue } from './operation.js';
@@ -24,6 +36,20 @@ export interface ExportRequest {
   readonly withExpiry?: boolean;
 }
 
+/** The part of a group that an incremental backup asks for, from level 10 on. An empty end stands for the group's. */
+export type ExportPart =
+  /** The pairs before this stored key. */
+  | { readonly kind: 'pairs'; readonly end: Uint8Array }
+  /** No pairs, but the `FINGERPRINTS` of adjacent ranges. The first one begins at `from`. */
+  | { readonly kind: 'fingerprints'; readonly ends: readonly Uint8Array[] };
+
+export interface PartRequest extends ExportRequest {
+  readonly part?: ExportPart | undefined;
+}
+
+/** One request asks for the fingerprints of at most so many ranges. */
+export const FINGERPRINTS_MAX = 64;
+
 /** A page of a group. */
 export interface ExportPage {
   readonly revision: number;
@@ -45,12 +71,18 @@ export interface StoredPair extends KeyValue {
 const EXPIRY_MARK = 0;
 
 const STORED_KEY = blob(STORED_KEY_BYTES_MAX);
-export const EXPORT_REQUEST: Codec<ExportRequest> = struct({
+export const EXPORT_REQUEST: Codec<PartRequest> = struct<Omit<PartRequest, 'withExpiry'>>({
   group: varint,
   revision: varint,
   from: STORED_KEY,
   stale: flag,
   splits: varint,
+  part: trailing(
+    union('part of a group', {
+      pairs: [0, { end: STORED_KEY }],
+      fingerprints: [1, { ends: list(STORED_KEY, FINGERPRINTS_MAX) }],
+    }),
+  ),
 });
 const PAGE = struct<ExportPage>({ revision: varint, next: STORED_KEY, pairs: rest });
 

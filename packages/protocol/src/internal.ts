@@ -72,6 +72,9 @@ export {
   decodeExportPage,
   encodeExportPage,
   EXPORT_REQUEST,
+  type ExportPart,
+  FINGERPRINTS_MAX,
+  type PartRequest,
   type ExportPage,
   readStoredPairs,
   type StoredPair,
@@ -246,3 +249,4 @@ export {
   type TopTenantReport,
   type TopTenantsQuestion,
 } from './top-tenants.js';
+export { FINGERPRINTS, PairFingerprint } from './pair-fingerprint.js';

@@ -7,7 +7,7 @@ import { tagged } from './answer-codec.js';
 import { ANY_VERSION, type Call, decodeBatch, encodeBatch } from './call-batch.js';
 import type { ClusterMap } from './cluster-map.js';
 import { unreadable } from './command-codec.js';
-import { EXPORT_REQUEST, type ExportRequest } from './group-export.js';
+import { EXPORT_REQUEST, type PartRequest } from './group-export.js';
 import { KEY_BYTES_MAX, REQUEST_BYTES_MAX } from './limits.js';
 import { MAP_SUMMARY, type MapSummary, summaryOfMap } from './map-changes.js';
 import * as Code from './message-codes.js';
@@ -52,7 +52,7 @@ export type LaneRequest =
   | { readonly kind: 'keyspace'; readonly name: string; readonly create: boolean }
   | ({ readonly kind: 'callOnce' } & KeyedCall)
   | { readonly kind: 'admin'; readonly request: AdminRequest }
-  | { readonly kind: 'export'; readonly request: ExportRequest };
+  | { readonly kind: 'export'; readonly request: PartRequest };
 
 /** The bytes of a request for the cluster's map. */
 export function encodeMapRequest(): Uint8Array {
@@ -99,7 +99,7 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
  * The bytes of a request for a page of a group. Nodes of the first release do not know it: they reply with
  * MalformedFrame. So do those of release 0.2, if it has `withExpiry`.
  */
-export function encodeExportRequest(request: ExportRequest): Uint8Array {
+export function encodeExportRequest(request: PartRequest): Uint8Array {
   const kind = request.withExpiry === true ? Code.REQUEST_EXPORT_WITH_EXPIRY : Code.REQUEST_EXPORT;
   return tagged(kind, encode(EXPORT_REQUEST, request));
 }

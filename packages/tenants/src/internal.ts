@@ -2,7 +2,7 @@
 
 // Running tenants on a member.
 export { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, NO_FILE } from './format/change-encoder.js';
-export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './format/page-sums.js';
+export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX, termOfSum } from './format/page-sums.js';
 export { damagedTenant, lockedTenant, noSpace, tenantName } from './format/tenant-errors.js';
 export { writePages } from './files/write-pages.js';
 export { fileNameOf } from './files/tenant-paths.js';
@@ -49,7 +49,20 @@ export {
 // Calling them.
 export { type OwnDatabase, ownTenants } from './own-tenants.js';
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
-export { checkTenantKey, databaseOf, decodeRecord, headOfTenant, NO_KEY, publicKeyOf } from './format/tenant-record.js';
+export {
+  checkTenantKey,
+  databaseOf,
+  decodeRecord,
+  encodeRecord,
+  headOfTenant,
+  keyAfterTenant,
+  NO_KEY,
+  publicKeyOf,
+  recordIn,
+  storedKeyOfTenant,
+  tenantOfStoredKey,
+  type TenantRecord,
+} from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant, type SourceFile } from './admin/admin-requests.js';
 export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './admin/tenant-rows.js';
 export { restoreFromBackup } from './admin/restore-from-backup.js';
@@ -58,6 +71,10 @@ export { vacuumTenant } from './admin/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './admin/tenant-facts.js';
 
 // Backups and recovery.
+export { askForPages, COPY_ATTEMPTS_MAX, type GroupOfMoment } from './backup/moment-pages.js';
+export { type Read, readAhead } from './backup/read-ahead.js';
+export { HASH_BYTES } from './format/kept-pages.js';
+export { STEP_PAGES } from './healing/file-reading.js';
 export { restoredTenants } from './backup/restored-tenants.js';
 export { extractTenant } from './backup/tenant-in-backup.js';
 export { writeTenants } from './backup/write-tenants.js';

@@ -4,7 +4,8 @@ import { addressOf } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import { PageSource } from './backup/page-source.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { PageSource, type Sha256 } from './backup/page-source.js';
 import { DatabaseRequests } from './deploys/database-requests.js';
 import { FirstDatabase } from './deploys/first-database.js';
 import { JointVerdict } from './deploys/joint-verdict.js';
@@ -34,6 +35,8 @@ export interface TenantOptions {
   readonly markFolder: () => Promise<void>;
   /** For the check of this member's releases. Without it, all members must have the same ones. */
   readonly client?: ClientSource | undefined;
+  /** For backups. The default is portable, and several times slower than that of a runtime. */
+  readonly sha256?: Sha256;
 }
 
 /** The pause between two rounds of upkeep. It is shorter during the first rounds, while calls must wait (ms). */
@@ -87,7 +90,7 @@ export class MemberTenants {
     this.first = new FirstDatabase(member, { ...options, hasCode: this.databases.size > 0 });
     this.#copies = new CopySource(runtime);
     this.clientCopies = new ClientCopies(member, this.#copies, mending);
-    this.pages = new PageSource(member);
+    this.pages = new PageSource(member, options.sha256 ?? sha256);
     this.followed = new FollowedTenants(member, (request, batch) => {
       const { machine, userKey } = addressOf(request.operation.key);
       const address = { group: request.group, key: checkTenantKey(userKey, machine) };

@@ -1,5 +1,11 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { type ExportPage, type GroupAtMoment, type Moment, MOMENT_KEPT_MS } from '@flotilla/protocol/internal';
+import {
+  type ExportPage,
+  type ExportPart,
+  type GroupAtMoment,
+  type Moment,
+  MOMENT_KEPT_MS,
+} from '@flotilla/protocol/internal';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { type ClusterLayout, type GroupExportParts, type GroupPage, Replicas } from '../data/group-export.js';
 import { type BackupContext, type BackupSource, exportPartsOf } from './backup-source.js';
@@ -13,10 +19,13 @@ export class MomentSource implements BackupSource {
   readonly exactness = 'exact';
   readonly layout: ClusterLayout;
   readonly answers: readonly NodeAnswer[];
+  readonly groups: ReadonlyMap<number, GroupAtMoment>;
   readonly #context: BackupContext;
   readonly #parts: GroupExportParts;
   readonly #coordinators: Coordinators;
   readonly #id: number;
+  /** By group: where its last page came from. */
+  readonly #replicas = new Map<number, Replicas>();
   #groupsLeft: readonly GroupAtMoment[];
   #renewedAt = -Infinity;
   #renewal: Promise<void> | undefined;
@@ -29,6 +38,7 @@ export class MomentSource implements BackupSource {
   ) {
     this.layout = { groups: groups.map(({ group }) => group), vshards, ...(keyspaces && { keyspaces }) };
     this.answers = answers;
+    this.groups = new Map(groups.map((each) => [each.group, each]));
     this.#context = context;
     this.#parts = exportPartsOf(context);
     this.#coordinators = coordinators;
@@ -36,30 +46,37 @@ export class MomentSource implements BackupSource {
     this.#groupsLeft = groups;
   }
 
-  /** @throws {FlotillaError} Compacted if no replica has the moment any more; Timeout */
   async *pages(group: number): AsyncGenerator<GroupPage, void, undefined> {
+    for (const earlier of this.#groupsLeft) if (earlier.group < group) this.finish(earlier.group);
+    let from: Uint8Array = new Uint8Array(0);
+    do {
+      const { revision, pairs, next } = await this.page(group, from);
+      yield { revision, first: from.length === 0, pairs };
+      from = next;
+    } while (from.length > 0);
+  }
+
+  /** @throws {FlotillaError} Compacted if no replica has the moment any more; Timeout */
+  async page(group: number, from: Uint8Array, part?: ExportPart): Promise<ExportPage> {
     const { view } = this.#parts;
     const { signal, timeoutMs } = this.#context;
-    this.#groupsLeft = this.#groupsLeft.filter((each) => each.group >= group);
-    const { revision, splits } = this.#groupsLeft[0] as GroupAtMoment;
+    const { revision, splits } = this.groups.get(group) as GroupAtMoment;
     // The moment may be newer than the client's map.
     if (!view.hasGroup(group)) await view.missingGroup(group);
-    const nextReplica = (): Replicas => new Replicas(this.#parts, group, { signal, timeoutMs }, { splits });
-    let replica = nextReplica();
-    let from: Uint8Array = new Uint8Array(0);
-    for (let refusals = 0; refusals < (view.routing?.groups.get(group)?.voters.length ?? 1);) {
+    for (let refusals = 0; refusals < (view.routing?.groups.get(group)?.voters.length ?? 1); refusals++) {
       this.renew();
-      const page = await pageIfKept(replica, revision, from);
-      if (page === undefined) {
-        refusals++;
-        replica = nextReplica();
-        continue;
-      }
-      yield { revision, first: from.length === 0, pairs: page.pairs };
-      if (page.next.length === 0) return;
-      [from, refusals] = [page.next, 0];
+      const replica = this.#replicas.get(group) ?? new Replicas(this.#parts, group, { signal, timeoutMs }, { splits });
+      this.#replicas.set(group, replica);
+      const page = await pageIfKept(replica.page(revision, from, part));
+      if (page !== undefined) return page;
+      if (this.#replicas.get(group) === replica) this.#replicas.delete(group);
     }
     throw momentLost(group, revision);
+  }
+
+  /** The next renewal frees the group. */
+  finish(group: number): void {
+    this.#groupsLeft = this.#groupsLeft.filter((each) => each.group !== group);
   }
 
   /** Progress renews the moment, and no timer does: an abandoned backup must not keep memory on the servers. */
@@ -71,15 +88,17 @@ export class MomentSource implements BackupSource {
   };
 
   async release(): Promise<void> {
+    // A read that is still in flight may renew the moment once more.
+    this.#groupsLeft = [];
     await this.#renewal;
     await this.#coordinators.keep(this.#id, []);
   }
 }
 
 /** Undefined if the replica did not keep the revision through a compaction or a split. */
-async function pageIfKept(replica: Replicas, revision: number, from: Uint8Array): Promise<ExportPage | undefined> {
+async function pageIfKept(asked: Promise<ExportPage | 'compacted'>): Promise<ExportPage | undefined> {
   try {
-    const page = await replica.page(revision, from);
+    const page = await asked;
     return page === 'compacted' ? undefined : page;
   } catch (error) {
     if (isFlotillaError(error, 'WrongOwner')) return undefined;

@@ -109,7 +109,9 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
         const access = await newestAccess(options, answers);
         await output.write(writer.end(access));
         await output.publish?.();
-        if (exactness === 'exact' || exactness === 'tenants') await new Coordinators(options, answers).record();
+        const isWhole = (summary.tenants?.damaged.length ?? 0) === 0;
+        if (isWhole && (exactness === 'exact' || exactness === 'tenants'))
+          await new Coordinators(options, answers).record();
         return {
           summary,
           hasAccess: access !== undefined,
@@ -161,7 +163,11 @@ async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promi
 }
 
 /** The statuses of the servers, of which at least one belongs to the cluster. */
-async function statusesOf({ client: { admin }, signal, timeoutMs }: BackupContext): Promise<readonly NodeAnswer[]> {
+export async function statusesOf({
+  client: { admin },
+  signal,
+  timeoutMs,
+}: BackupContext): Promise<readonly NodeAnswer[]> {
   const answers = await admin.statuses({ signal });
   if (answers.some(isMember)) return answers;
   // Unlike `statuses`, this call waits for a server, and rejects if the client lacks the permission.
@@ -181,8 +187,16 @@ function hasTenants(answers: readonly NodeAnswer[]): boolean {
   );
 }
 
-function hasLevel(answer: NodeAnswer, level: number): boolean {
+export function hasLevel(answer: NodeAnswer, level: number): boolean {
   return answer.reachable && (answer.report.clusterLevel ?? 1) >= level;
+}
+
+export function headOf(
+  { answers, layout }: Pick<BackupSource, 'answers' | 'layout'>,
+  origin: Pick<BackupHead, 'clusterId' | 'time' | 'software'>,
+): BackupHead {
+  const replicationFactor = replicationFactorOf(answers);
+  return { ...origin, replicationFactor, ...layout, ...(hasTenants(answers) && { hasTenants: true }) };
 }
 
 async function writeGroups(
@@ -192,15 +206,7 @@ async function writeGroups(
   writer: BackupWriter,
 ): Promise<BackupSummary> {
   const { client, output, software, tenantsOf } = options;
-  const replicationFactor = replicationFactorOf(source.answers);
-  const head: BackupHead = {
-    clusterId: client.clusterId,
-    time,
-    software,
-    replicationFactor,
-    ...source.layout,
-    ...(hasTenants(source.answers) && { hasTenants: true }),
-  };
+  const head = headOf(source, { clusterId: client.clusterId, time, software });
   invariant(head.hasTenants !== true || tenantsOf !== undefined, 'the writer of a backup can copy tenants');
   await output.write(writer.head(head));
   const summaries: BackupGroup[] = [];

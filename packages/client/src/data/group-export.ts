@@ -1,12 +1,13 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, toFlotillaError } from '@flotilla/errors/internal';
-import type { ExportRequest } from '@flotilla/protocol';
 import {
   decodeExportPage,
   decodeReply,
   encodeExportRequest,
   encodeRelayRequest,
   type ExportPage,
+  type ExportPart,
+  type PartRequest,
   STORED_KEY_BYTES_MAX,
 } from '@flotilla/protocol/internal';
 import { type KeyspaceMove, METADATA_GROUP } from '@flotilla/routing';
@@ -200,16 +201,16 @@ export class Replicas {
   }
 
   /** A page, from whichever replica has it. */
-  page(revision: number, from: Uint8Array): Promise<ExportPage | 'compacted'> {
+  page(revision: number, from: Uint8Array, part?: ExportPart): Promise<ExportPage | 'compacted'> {
     const { runtime, settings, waitsFor } = this.#parts;
-    const request = { group: this.#group, revision, from, stale: this.#isStale, splits: this.#splits };
+    const request = { group: this.#group, revision, from, stale: this.#isStale, splits: this.#splits, part };
     const { signal, timeoutMs: ms = settings.requestTimeoutMs } = this.#options;
     let last: FlotillaError | undefined;
     const where = this.#node === undefined ? '' : ` from node ${this.#node}`;
     const expired = (): FlotillaError => callTimedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
     return withDeadline(runtime, { ms, signal, expired }, async (inner) => {
       for (let round = 1; ; round++) {
-        const link = this.#next();
+        const [link, withExpiry] = [this.#next(), this.#withExpiry];
         try {
           if (link !== undefined) {
             const page = await this.#ask(link, request, round, inner);
@@ -223,7 +224,7 @@ export class Replicas {
             (this.#node !== undefined || offspring(this.#parts.view, this.#group).length > this.#splits);
           if (inner.aborted || isSplit || last.code === 'PermissionDenied') throw last;
           if (last.code === 'Compacted') return 'compacted';
-          if (last.code === 'IncompatibleVersion' && !this.#withExpiry) {
+          if (last.code === 'IncompatibleVersion' && !withExpiry) {
             this.#withExpiry = true;
             continue;
           }
@@ -248,7 +249,7 @@ export class Replicas {
     return (this.#link = replica?.isOpen === true ? replica : (this.#parts.view.relayLink() ?? replica));
   }
 
-  async #ask(link: NodeLink, request: ExportRequest, round: number, signal: AbortSignal): Promise<ExportPage> {
+  async #ask(link: NodeLink, request: PartRequest, round: number, signal: AbortSignal): Promise<ExportPage> {
     const { runtime, settings } = this.#parts;
     const ms = attemptLimitMs(settings.attemptTimeoutMs, round);
     const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');

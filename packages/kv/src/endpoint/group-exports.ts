@@ -1,12 +1,15 @@
 import { ByteWriter } from '@flotilla/bytes';
+import { encode } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady, overloaded } from '@flotilla/errors/internal';
-import type { ExportRequest } from '@flotilla/protocol';
 import {
   encodeExportPage,
   type ExportPage,
+  FINGERPRINTS,
   fromOneByteString,
   NO_DEADLINE,
+  PairFingerprint,
+  type PartRequest,
   RANGE_PAGE_BYTES,
   toOneByteString,
   writeStoredPair,
@@ -71,7 +74,7 @@ export class GroupExports {
    * The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, IncompatibleVersion, or as
    * a linearizable read does.
    */
-  async page(request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+  async page(request: PartRequest, signal: AbortSignal): Promise<Uint8Array> {
     const { group, revision, stale, splits } = request;
     if (this.#moments.find(request) !== undefined) return this.#pageOfMoment(request, signal);
     if (revision === 0) {
@@ -88,7 +91,7 @@ export class GroupExports {
       store,
       versions: presentVersions(store, from),
     }));
-    if (page.next.length === 0) this.#release(keyOf(group, at));
+    if (page.next.length === 0 && request.part === undefined) this.#release(keyOf(group, at));
     // Checked last: the group may split between two steps of a page.
     const refusal = wholeGroupRefusal(store.splits, splits);
     if (refusal !== undefined) throw refusal;
@@ -96,7 +99,7 @@ export class GroupExports {
   }
 
   /** The pin of a moment also keeps the keys that have left in a later split. */
-  async #pageOfMoment(request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+  async #pageOfMoment(request: PartRequest, signal: AbortSignal): Promise<Uint8Array> {
     const page = await this.#read(request, signal, (from) => {
       const pinned = this.#moments.find(request);
       if (pinned === undefined) throw notReady('the moment of the backup was released during a page');
@@ -114,7 +117,16 @@ export class GroupExports {
     });
   }
 
-  async #read(request: ExportRequest, signal: AbortSignal, walkFrom: (key: string) => Walk): Promise<ExportPage> {
+  async #read(request: PartRequest, signal: AbortSignal, walkFrom: (key: string) => Walk): Promise<ExportPage> {
+    const { revision, part } = request;
+    if (part?.kind === 'fingerprints') {
+      const fingerprints = [];
+      for (const [at, end] of part.ends.entries()) {
+        const range = { from: toOneByteString(part.ends[at - 1] ?? request.from), end: toOneByteString(end) };
+        fingerprints.push(await this.#fingerprintOf(range, revision, signal, walkFrom));
+      }
+      return { revision, next: new Uint8Array(0), pairs: encode(FINGERPRINTS, fingerprints) };
+    }
     const writer = new ByteWriter(4_096);
     let next: string | undefined = toOneByteString(request.from);
     for (let step = 0; next !== undefined && step < PAGE_STEPS_MAX && writer.length < RANGE_PAGE_BYTES; step++) {
@@ -123,21 +135,51 @@ export class GroupExports {
       // The index may change between two steps: each begins again where the last one stopped.
       if (next !== undefined) await turn(this.#context.runtime);
     }
-    return { revision: request.revision, next: fromOneByteString(next ?? ''), pairs: writer.view() };
+    return { revision, next: fromOneByteString(next ?? ''), pairs: writer.view() };
+  }
+
+  async #fingerprintOf(
+    { from, end }: { readonly from: string; readonly end: string },
+    revision: number,
+    signal: AbortSignal,
+    walkFrom: (key: string) => Walk,
+  ): Promise<Uint8Array> {
+    const fingerprint = new PairFingerprint();
+    const step = (start: string): string | undefined => {
+      let visits = 0;
+      for (const newest of walkFrom(start).versions) {
+        if (end !== '' && newest.key >= end) break;
+        if (visits++ === this.#context.limits.scanStepKeys) return newest.key;
+        const version = versionAt(newest, revision);
+        if (version === undefined) continue;
+        const wasFull = fingerprint.isFull;
+        fingerprint.add(fromOneByteString(newest.key), version.value, version.mod);
+        // With this pair it differs from any range of a backup.
+        if (wasFull) break;
+      }
+      return undefined;
+    };
+    for (let next: string | undefined = from; next !== undefined; next = step(next)) {
+      await turn(this.#context.runtime);
+      signal.throwIfAborted();
+    }
+    return fingerprint.encode();
   }
 
   /** Appends the first pairs of a walk. Returns the next key, or undefined at the end. */
   #step(
     { store, versions }: Walk,
-    { group, revision, withExpiry }: ExportRequest,
+    { group, revision, withExpiry, part }: PartRequest,
     writer: ByteWriter,
   ): string | undefined {
     // Downtime counts, even in a stale backup of a group without a leader. The wall clock is rounded down.
     const groupTime = this.#expiry.presumedTimeOf(group, store);
     const wallClockOffset = this.#context.runtime.wallClock() + 1 - groupTime;
+    const end = part?.kind === 'pairs' ? toOneByteString(part.end) : '';
     let visits = 0;
     for (const newest of versions) {
       const { key } = newest;
+      if (end !== '' && key >= end) break;
       if (visits++ === this.#context.limits.scanStepKeys || writer.length >= RANGE_PAGE_BYTES) return key;
       const version = versionAt(newest, revision);
       if (version === undefined) continue;

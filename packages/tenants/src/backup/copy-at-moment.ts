@@ -1,69 +1,76 @@
-import { decode, encode } from '@flotilla/bytes/internal';
-import { type GroupWithTenants, momentLost } from '@flotilla/client/internal/backup';
-import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { malformed } from '@flotilla/errors/internal';
+import { momentLost } from '@flotilla/client/internal/backup';
 import type { TenantBlock } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
 import { noteChecksums } from '../files/received-file.js';
-import {
-  PAGES_ANSWER,
-  PAGES_QUESTION,
-  type PagesAnswer,
-  type PagesQuestion,
-  READ_KEPT_PAGES,
-} from '../format/kept-pages.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
 import { encodeRecord, type TenantRecord } from '../format/tenant-record.js';
-import { sendAdminRequest as sendOrder } from '../admin/admin-requests.js';
+import { STEP_PAGES } from '../healing/file-reading.js';
+import { askForPages, COPY_ATTEMPTS_MAX, type GroupOfMoment } from './moment-pages.js';
+import { type Read, readAhead } from './read-ahead.js';
 
-/** The pause while a large change of the tenant is being finished (ms). */
-const PAUSE_MS = 100;
-/** More than a group has replicas. */
-const ATTEMPTS_MAX = 12;
+/** Enough for 100 MB/s if an answer takes 160 ms. */
+const IN_FLIGHT = { reads: 128, bytes: 16 * 1_048_576 };
 
-/**
- * Copies the version of a file that its record names. If the pages of a member do not match that, all come again from
- * another.
- *
- * @throws {FlotillaError} Compacted if no replica has that version any more
- */
-export async function* copyAtMoment(
-  group: GroupWithTenants,
-  key: string,
-  record: TenantRecord,
-): AsyncGenerator<TenantBlock, void, undefined> {
-  const { version, pages, sum } = record;
-  const passedOver: number[] = [];
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const [checksums, sources] = [new PageChecksums(), new Set<number>()];
-    for (let page = 1; page <= pages;) {
-      const answer = await ask(group, { key, version, page, passedOver });
-      if (answer.kind === 'lost') throw momentLost(group.group, group.revision);
-      // One tenant must not keep all others from their backup.
-      if (answer.kind === 'damaged') return yield { kind: 'damaged', key };
-      const { node, bytes } = answer;
-      if (attempt === 0 && page === 1) yield { kind: 'begin', key };
-      noteChecksums(checksums, { page, bytes });
-      sources.add(node);
-      yield { kind: 'pages', page, bytes };
-      page += bytes.length / PAGE_BYTES;
-    }
-    if (checksums.sum(pages) === sum)
-      return yield { kind: 'end', size: pages * PAGE_BYTES, record: encodeRecord(record) };
-    // With pages from several members, it is unknown which one has the damage.
-    if (sources.size === 1) passedOver.push(...sources);
-  }
-  throw momentLost(group.group, group.revision);
+interface Copy {
+  readonly key: string;
+  readonly record: TenantRecord;
+  /** The members whose pages did not match the record. */
+  readonly passedOver?: readonly number[];
 }
 
-/** Resolves to at least one page, if to any. */
-async function ask(group: GroupWithTenants, question: PagesQuestion): Promise<PagesAnswer> {
-  const { client, runtime, signal, timeoutMs } = group;
-  const call = { name: READ_KEPT_PAGES, args: encode(PAGES_QUESTION, question) };
-  for (; ; await delay(runtime, PAUSE_MS, signal)) {
-    group.renewMoment?.();
-    const bytes = await sendOrder(callerPartsOf(client), 'query', question.key, call, { signal, timeoutMs });
-    const answer = decode(PAGES_ANSWER, bytes as Uint8Array, malformed('pages for a backup'));
-    if (answer.kind !== 'pages' || answer.bytes.length > 0) return answer;
+interface Step {
+  readonly copy: Copy;
+  readonly page: number;
+  readonly answer: Awaited<ReturnType<typeof askForPages>>;
+}
+
+/**
+ * Copies the versions of files that their records name. If the pages of a member do not match a record, all pages of
+ * that file come again from another member.
+ *
+ * @throws {FlotillaError} Compacted if no replica has such a version any more
+ */
+export async function* copyAtMoment(
+  group: GroupOfMoment,
+  copies: readonly Copy[],
+  attempt: number = 1,
+): AsyncGenerator<TenantBlock, void, undefined> {
+  if (attempt > COPY_ATTEMPTS_MAX) throw momentLost(group.group, group.revision);
+  let [checksums, sources, isDamaged] = [new PageChecksums(), new Set<number>(), false];
+  for await (const { copy, page, answer } of readAhead(stepsOf(group, copies), IN_FLIGHT)) {
+    const { key, record, passedOver = [] } = copy;
+    if (page === 1) [checksums, sources, isDamaged] = [new PageChecksums(), new Set(), false];
+    if (isDamaged) continue;
+    if (answer === undefined) {
+      // One tenant must not keep all others from their backup.
+      isDamaged = true;
+      yield { kind: 'damaged', key };
+      continue;
+    }
+    const { node, bytes } = answer;
+    if (attempt === 1 && page === 1) yield { kind: 'begin', key };
+    noteChecksums(checksums, { page, bytes });
+    sources.add(node);
+    yield { kind: 'pages', page, bytes };
+    if (page + STEP_PAGES <= record.pages) continue;
+    if (checksums.sum(record.pages) === record.sum) {
+      yield { kind: 'end', size: record.pages * PAGE_BYTES, record: encodeRecord(record) };
+      continue;
+    }
+    // With pages from several members, it is unknown which one has the damage.
+    const blamed = sources.size === 1 ? [...sources] : [];
+    yield* copyAtMoment(group, [{ key, record, passedOver: [...passedOver, ...blamed] }], attempt + 1);
+  }
+}
+
+function* stepsOf(group: GroupOfMoment, copies: readonly Copy[]): Generator<Read<Step>, void, undefined> {
+  for (const copy of copies) {
+    const { key, record, passedOver = [] } = copy;
+    for (let page = 1; page <= record.pages; page += STEP_PAGES) {
+      const question = { key, version: record.version, page, passedOver };
+      yield {
+        bytes: Math.min(STEP_PAGES, record.pages - page + 1) * PAGE_BYTES,
+        start: async () => ({ copy, page, answer: await askForPages(group, question) }),
+      };
+    }
   }
 }

@@ -1,3 +1,4 @@
+import { concat } from '@flotilla/bytes';
 import {
   type MemberServices,
   type Peers,
@@ -6,8 +7,17 @@ import {
   type RequestKind,
   servicesOf,
 } from '@flotilla/cluster/internal';
-import { notReady } from '@flotilla/errors/internal';
-import { PAGES_ANSWER, PAGES_QUESTION, type PagesAnswer, type PagesQuestion } from '../format/kept-pages.js';
+import { malformedFrame, notReady } from '@flotilla/errors/internal';
+import { turn } from '@flotilla/runtime';
+import {
+  HASH_BYTES,
+  HASHED_PAGES_MAX,
+  PAGES_ANSWER,
+  PAGES_QUESTION,
+  type PagesAnswer,
+  type PagesQuestion,
+} from '../format/kept-pages.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
 import { STEP_PAGES } from '../healing/file-reading.js';
 import { groupOf, type TenantMember } from '../tenant-member.js';
 
@@ -18,12 +28,16 @@ const ASK_PAGES: RequestKind<PagesQuestion, PagesAnswer> = {
   answer: PAGES_ANSWER,
 };
 
+export type Sha256 = (bytes: Uint8Array) => Uint8Array;
+
 /** Serves the pages that a backup asks for, from whichever replica has them. */
 export class PageSource {
   readonly #member: TenantMember;
+  readonly #sha256: Sha256;
 
-  constructor(member: TenantMember) {
+  constructor(member: TenantMember, sha256: Sha256) {
     this.#member = member;
+    this.#sha256 = sha256;
     const { node } = member;
     (servicesOf(node) as MemberServices).serveRequests(ASK_PAGES, async (question, _from, signal) => {
       const group = groupOf(node, question.key);
@@ -57,11 +71,38 @@ export class PageSource {
     return { kind: candidates.length === 0 ? 'damaged' : 'lost' };
   }
 
-  async #answerHere(group: number, { key, version, page }: PagesQuestion): Promise<PagesAnswer> {
+  async #answerHere(group: number, question: PagesQuestion): Promise<PagesAnswer> {
+    const { part } = question;
+    const bytes = await (part?.kind === 'hashes'
+      ? this.#hashes(group, question, part)
+      : this.#read(group, question, Math.min(part?.count ?? STEP_PAGES, STEP_PAGES)));
+    return bytes === undefined ? { kind: 'lost' } : { kind: 'pages', node: this.#member.node.nodeId, bytes };
+  }
+
+  /** Empty while a large change is being finished; undefined if this replica lacks the version. */
+  async #read(group: number, { key, version, page }: PagesQuestion, count: number): Promise<Uint8Array | undefined> {
     const { node, replicas, signal } = this.#member;
     const { kept, large, directory } = await replicas.caughtUp(node, group, signal);
     const isUnfinished = large.isUnfinished(key) && directory.get(key)?.version === version;
-    const bytes = isUnfinished ? new Uint8Array(0) : kept.read(key, version, page, STEP_PAGES);
-    return bytes === undefined ? { kind: 'lost' } : { kind: 'pages', node: node.nodeId, bytes };
+    return isUnfinished ? new Uint8Array(0) : kept.read(key, version, page, count);
+  }
+
+  async #hashes(
+    group: number,
+    question: PagesQuestion,
+    { count, chunkPages }: { readonly count: number; readonly chunkPages: number },
+  ): Promise<Uint8Array | undefined> {
+    if (count > HASHED_PAGES_MAX || STEP_PAGES % chunkPages !== 0)
+      throw malformedFrame(`a backup asks for hashes of ${count} pages in chunks of ${chunkPages}`);
+    const hashes: Uint8Array[] = [];
+    for (let done = 0; done < count; done += STEP_PAGES) {
+      if (done > 0) await turn(this.#member.runtime);
+      const page = question.page + done;
+      const bytes = await this.#read(group, { ...question, page }, Math.min(STEP_PAGES, count - done));
+      if (bytes === undefined || bytes.length === 0) return bytes;
+      for (let at = 0; at < bytes.length; at += chunkPages * PAGE_BYTES)
+        hashes.push(this.#sha256(bytes.subarray(at, at + chunkPages * PAGE_BYTES)).subarray(0, HASH_BYTES));
+    }
+    return concat(hashes);
   }
 }

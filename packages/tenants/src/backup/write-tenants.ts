@@ -12,15 +12,13 @@ import { listedCopy } from './listed-copy.js';
 
 /** Copies the tenants that a group had when its records were read. Without a moment, each is as of one of its own. */
 export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
-  const hasMoment = group.renewMoment !== undefined;
   const tenants = group.records.flatMap((pair) => {
     const [key, record] = [tenantOfStoredKey(toOneByteString(pair.key)), recordIn(pair.value)];
     return key === undefined || record === undefined ? [] : [{ key, record, pages: record.pages }];
   });
+  if (group.renewMoment !== undefined) return yield* copyAtMoment(group, tenants);
   for (const batch of batchesOfCopies(tenants)) {
-    const copies = batch.map(({ key, record }) =>
-      hasMoment ? copyAtMoment(group, key, record) : blocksOf(group, key),
-    );
+    const copies = batch.map(({ key }) => blocksOf(group, key));
     try {
       const firsts = await Promise.all(copies.map((copy) => copy.next()));
       for (const [at, first] of firsts.entries()) {
@@ -33,7 +31,7 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
       await Promise.all(copies.map((copy) => copy.return()));
     }
   }
-  if (tenants.length > 0 && !hasMoment) yield* laterPairs(group);
+  if (tenants.length > 0) yield* laterPairs(group);
 }
 
 /** Without the record of its idempotency key, a command that a file has would run again after a restore. */

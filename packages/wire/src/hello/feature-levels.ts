@@ -132,6 +132,8 @@ export const FeatureLevel = {
   streamedSnapshots: 10,
   /** A node reports the files of each replica apart from its log, and the rebalancer spreads their bytes. */
   fileReports: 10,
+  /** A backup may ask for fingerprints of keys and hashes of pages, and for parts of both. */
+  incrementalBackups: 10,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -1,0 +1,71 @@
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { byName, CLUSTER_FOLDER } from '../format/object-names.js';
+import type { BackupPlace } from '../store/backup-place.js';
+import { listSeries, type Series } from '../store/series.js';
+
+export interface ListedPoint {
+  /** The id of the cluster, with a suffix if a copy of its disks writes into the same store. */
+  readonly cluster: string;
+  readonly series: string;
+  /** That of its index in the store. */
+  readonly path: string;
+  /** In ms since 1970. The point has nothing that happened later. */
+  readonly timeMs: number;
+  /** False if it lacks a tenant of which no member had a good copy. */
+  readonly isComplete: boolean;
+}
+
+export interface FoundPoint extends ListedPoint {
+  readonly index: { readonly series: Series; readonly name: string };
+}
+
+export interface ListOptions {
+  /** The id of a cluster, or its beginning (default: all clusters). */
+  readonly cluster?: string | undefined;
+  readonly nowMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** The points of each cluster, oldest first. It reads only names, and so needs no key. */
+export async function listPoints(place: BackupPlace, options: ListOptions): Promise<ListedPoint[]> {
+  const clusters = await findPoints(place, options);
+  return clusters.flat().map(({ index: _index, ...point }) => point);
+}
+
+/** One list for each cluster that has points. @throws {FlotillaError} InvalidArgument if no cluster fits the option */
+export async function findPoints(place: BackupPlace, options: ListOptions): Promise<FoundPoint[][]> {
+  const { cluster: wanted } = options;
+  const { folders } = await place.store.list('', options.signal);
+  const all = folders.filter((name) => CLUSTER_FOLDER.test(name)).sort();
+  const chosen =
+    wanted !== undefined && all.includes(wanted) ? [wanted] : all.filter((name) => name.startsWith(wanted ?? ''));
+  if (chosen.length === 0 && all.length > 0)
+    throw invalidArgument(
+      'cluster',
+      `${place.store.name} has no backups of the cluster ${shown(wanted)}, only of ${all.join(', ')}`,
+    );
+  const clusters: FoundPoint[][] = [];
+  for (const cluster of chosen) clusters.push(await pointsOf(place, cluster, options));
+  return clusters.filter((points) => points.length > 0);
+}
+
+async function pointsOf(place: BackupPlace, cluster: string, { nowMs, signal }: ListOptions): Promise<FoundPoint[]> {
+  const indexes = [];
+  for (const series of (await listSeries(place, cluster, signal)).all)
+    for (const index of await series.listIndexes(signal))
+      if (index.kind !== 'partial') indexes.push({ ...index, series });
+  let latestMs = 0;
+  return indexes.sort(byName).map(({ name, kind, series, timeMs }) => {
+    // A clock that was set back must not date a point before the earlier ones, whose writes it has. A time in the future
+    // is plainly wrong, and must not hide the later points.
+    if (timeMs <= nowMs) latestMs = Math.max(latestMs, timeMs);
+    return {
+      cluster,
+      series: series.id.name,
+      path: series.indexPath(name),
+      timeMs: Math.max(latestMs, timeMs),
+      isComplete: kind === 'point',
+      index: { series, name },
+    };
+  });
+}

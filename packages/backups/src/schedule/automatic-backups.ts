@@ -1,0 +1,145 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { linkedAbort, pause } from '@flotilla/client/internal';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import type { Runtime } from '@flotilla/runtime';
+import { type BackupRecord, HeldRecord, lockForWriting, readRecord } from './backup-record.js';
+import { BackupRuns } from './backup-runs.js';
+import type { BackupSettings, BackupsReport, LogBackups } from './backup-settings.js';
+
+/** How long one step may take, such as finding the moment or reading pages (ms). */
+const STEP_TIMEOUT_MS = 60_000;
+/** The pause of a member after a failure doubles from the first figure to the second, or to `everyMs` (ms). */
+const RETRY_MS = { first: 5_000, max: 5 * 60_000 };
+/** Each member reads the record at this interval, or at `everyMs` (ms). */
+const WATCH_MS = 30_000;
+
+export interface BackupHost {
+  /** Resolves when the member belongs to a cluster. */
+  readonly member: (signal: AbortSignal) => Promise<{ readonly client: FlotillaClient; readonly nodeId: number }>;
+  readonly runtime: Runtime;
+  /** The release of the member. */
+  readonly software: string;
+  readonly log: LogBackups;
+}
+
+/** Runs on each member that has the option. The holder of a lock writes, and all check that they can read its points. */
+export class AutomaticBackups {
+  readonly #settings: BackupSettings;
+  readonly #host: BackupHost;
+  #watched: BackupRecord | undefined;
+  #held: HeldRecord | undefined;
+  /** `after` is the last point at that time. A later point makes the failure a thing of the past. */
+  #failure: { readonly reason: string; readonly after: string | undefined } | undefined;
+  #failuresInRow = 0;
+  #unreadable: string | undefined;
+
+  constructor(settings: BackupSettings, host: BackupHost) {
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  /** Resolves after the abort. Never rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#keepWriting(signal), this.#keepWatching(signal)]);
+  }
+
+  report(): BackupsReport {
+    const { place, everyMs, retention } = this.#settings;
+    const record = this.#record;
+    const hasFailed = this.#failure !== undefined && this.#failure.after === record?.lastPoint?.path;
+    return {
+      to: place.store.name,
+      everyMs,
+      isEncrypted: place.encryptionKey !== undefined,
+      isWriter: this.#held !== undefined,
+      cluster: record?.folder ?? null,
+      lastGoodMs: record?.lastGoodMs ?? null,
+      clockMs: Math.floor(this.#host.runtime.wallClock()),
+      failure: (hasFailed ? this.#failure?.reason : lackText(record)) ?? null,
+      unreadable: this.#unreadable ?? null,
+      erasedWithinMs: retention.seriesMs + retention.keepMs + 2 * everyMs,
+    };
+  }
+
+  get #record(): BackupRecord | undefined {
+    return this.#held?.current ?? this.#watched;
+  }
+
+  async #keepWriting(signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#host;
+    while (!signal.aborted) {
+      // Waiting for the lock fails only while the cluster cannot serve, which the status shows anyway.
+      await this.#writeUnderLock(signal).catch(() => undefined);
+      const backoffMs = RETRY_MS.first * 2 ** Math.max(0, this.#failuresInRow - 1);
+      await pause(runtime, Math.min(backoffMs, RETRY_MS.max, this.#settings.everyMs), signal);
+    }
+  }
+
+  /** A failed run gives up the lock, since another member may reach the store. */
+  async #writeUnderLock(stop: AbortSignal): Promise<void> {
+    const [settings, { runtime, software, log }] = [this.#settings, this.#host];
+    const { everyMs } = settings;
+    const { client, nodeId } = await this.#host.member(stop);
+    const lock = await lockForWriting(client, stop);
+    const end = linkedAbort(stop, lock.signal);
+    const { signal } = end;
+    try {
+      const record = (this.#held = new HeldRecord(await readRecord(client, signal), { client, lock, runtime, signal }));
+      const parts = { client, runtime, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId, software, log };
+      const runs = new BackupRuns(parts);
+      const { lastPoint } = record.current;
+      // A new store gets its first point at once.
+      const isInStore = lastPoint !== undefined && (await this.#whyUnreadable(lastPoint.path, signal)) === undefined;
+      const dueMs = isInStore ? lastPoint.timeMs + everyMs : 0;
+      await pause(runtime, Math.max(0, Math.min(dueMs - runtime.wallClock(), everyMs)), signal);
+      while (!signal.aborted) {
+        const startedAt = runtime.now();
+        const wasFull = await runs.run();
+        [this.#failure, this.#failuresInRow] = [undefined, 0];
+        const tookMs = runtime.now() - startedAt;
+        // Runs that take long must leave the members at least half of the time.
+        await pause(runtime, Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), signal);
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#failure = { reason: toFlotillaError(error).message, after: this.#record?.lastPoint?.path };
+      this.#failuresInRow++;
+      log('warn', 'backup.failed', { error });
+    } finally {
+      [this.#watched, this.#held] = [this.#record, undefined];
+      end.abort();
+      await lock.release();
+    }
+  }
+
+  async #keepWatching(signal: AbortSignal): Promise<void> {
+    const { everyMs } = this.#settings;
+    let lastRead: string | undefined;
+    for (; !signal.aborted; await pause(this.#host.runtime, Math.min(WATCH_MS, everyMs), signal)) {
+      try {
+        this.#watched = await readRecord((await this.#host.member(signal)).client, signal);
+      } catch {
+        continue;
+      }
+      const path = this.#watched.lastPoint?.path;
+      if (path === undefined || path === lastRead) continue;
+      this.#unreadable = await this.#whyUnreadable(path, signal);
+      lastRead = this.#unreadable === undefined ? path : undefined;
+    }
+  }
+
+  #whyUnreadable(path: string, signal: AbortSignal): Promise<string | undefined> {
+    const { store } = this.#settings.place;
+    return store.get(path, signal, { offset: 0, length: 1 }).then(
+      (bytes) => (bytes === undefined ? `it does not find the last point in ${store.name}` : undefined),
+      (error: unknown) => toFlotillaError(error).message,
+    );
+  }
+}
+
+function lackText(record: BackupRecord | undefined): string | undefined {
+  const { lackedCount = 0, lacked = [] } = record?.lastPoint ?? {};
+  if (lackedCount === 0) return undefined;
+  const more = lackedCount > lacked.length ? ` and ${lackedCount - lacked.length} more` : '';
+  return `no member has a good copy of ${lacked.join(', ')}${more}`;
+}

@@ -1,0 +1,165 @@
+import type { BackupContext } from '@flotilla/client/internal/backup';
+import { isFlotillaError } from '@flotilla/errors';
+import { byName, randomToken, seriesName } from '../format/object-names.js';
+import { type ListedIndex, listSeries, Series } from '../store/series.js';
+import { OpenSeries } from '../writer/open-series.js';
+import { RunOutput } from '../writer/run-output.js';
+import { writePoint } from '../writer/write-point.js';
+import type { HeldRecord } from './backup-record.js';
+import { type BackupsReport, type BackupSettings, type LogBackups } from './backup-settings.js';
+import { type ClockReading, clockOffsetMs } from './clock-offset.js';
+import { prune } from './prune.js';
+
+/** A series also ends with so many indexes, which bounds its listing. */
+const INDEXES_MAX = 10_000;
+/** A run reads packs back until the next run is due, but at least for so long (ms). */
+const CHECK_MS_MIN = 60_000;
+const NAMED_TENANTS_MAX = 3;
+
+export interface RunParts extends BackupContext {
+  readonly settings: BackupSettings;
+  readonly record: HeldRecord;
+  readonly nodeId: number;
+  readonly software: string;
+  readonly log: LogBackups;
+}
+
+/** The series with the newest index. */
+interface NewestSeries {
+  readonly series: Series;
+  readonly indexes: readonly ListedIndex[];
+}
+
+/** Makes the runs of a member while it holds the lock. After a failure it must not be used again. */
+export class BackupRuns {
+  readonly #parts: RunParts;
+  #open: OpenSeries | undefined;
+  /** From the own clock to the one that most members and the store agree on (ms). */
+  #offsetMs = 0;
+  #storeClock: ClockReading | undefined;
+
+  constructor(parts: RunParts) {
+    this.#parts = parts;
+  }
+
+  /** Adds a point, checks it, and prunes. Resolves to whether it had to copy everything. */
+  async run(): Promise<boolean> {
+    const newest = await this.#findNewest();
+    await this.#setClock();
+    const continued = newest && (await this.#continue(newest).catch((error: unknown) => this.#giveUpSeries(error)));
+    if (continued !== undefined) {
+      try {
+        await this.#addPoint(continued);
+        return false;
+      } catch (error) {
+        if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
+        this.#giveUpSeries(error);
+      }
+    }
+    const { settings, record, runtime } = this.#parts;
+    const { folder, number } = record.current;
+    const name = seriesName({ number: number + 1, timeMs: this.#timeMs(), token: randomToken(runtime) });
+    await this.#addPoint(new OpenSeries(new Series(settings.place, folder, name)));
+    return true;
+  }
+
+  /** The store decides what comes next, and not the memory of a member. So any member can go on at any time. */
+  async #findNewest(): Promise<NewestSeries | undefined> {
+    const { settings, record, runtime, signal, log } = this.#parts;
+    const askedAt = runtime.wallClock();
+    const { all, nowMs } = await listSeries(settings.place, record.current.folder, signal);
+    this.#storeClock = nowMs === undefined ? undefined : { theirs: nowMs, askedAt, answeredAt: runtime.wallClock() };
+    const found: NewestSeries[] = [];
+    for (const series of all.toReversed()) {
+      // Two writers may have begun a series with the same number.
+      if (series.id.number < (found[0]?.series.id.number ?? 0)) break;
+      const indexes = await series.listIndexes(signal);
+      if (indexes.length > 0) found.push({ series, indexes });
+    }
+    if (found.some(({ indexes }) => indexes.some((index) => record.isForeign(index)))) {
+      const from = record.current.folder;
+      await record.moveToNewFolder();
+      log('warn', 'backup.folder_changed', { from, to: record.current.folder });
+      return undefined;
+    }
+    const newest = found.sort((one, other) => byName(lastIndexOf(one), lastIndexOf(other))).at(-1);
+    if (newest !== undefined && lastIndexOf(newest).number > record.current.number)
+      await record.confirm(lastIndexOf(newest));
+    return newest;
+  }
+
+  async #setClock(): Promise<void> {
+    const { client, runtime, signal, nodeId } = this.#parts;
+    const askedAt = runtime.wallClock();
+    const answers = await client.admin.statuses({ signal });
+    const answeredAt = runtime.wallClock();
+    const others = answers.flatMap((answer) => {
+      const report = answer.reachable && answer.report.id !== nodeId ? answer.report['backups'] : undefined;
+      const theirs = (report as BackupsReport | null | undefined)?.clockMs;
+      return theirs === undefined ? [] : [{ theirs, askedAt, answeredAt }];
+    });
+    this.#offsetMs = clockOffsetMs(others, this.#storeClock);
+  }
+
+  #timeMs(): number {
+    return Math.ceil(this.#parts.runtime.wallClock() + this.#offsetMs);
+  }
+
+  /** Resolves to undefined if it is time for a new series. */
+  async #continue(newest: NewestSeries): Promise<OpenSeries | undefined> {
+    const { settings, signal } = this.#parts;
+    const { series, indexes } = newest;
+    const isOver =
+      Math.abs(this.#timeMs() - series.id.timeMs) >= settings.retention.seriesMs || indexes.length >= INDEXES_MAX;
+    // A full run is finished however long it takes.
+    if (isOver && indexes.some(({ kind }) => kind !== 'partial')) return undefined;
+    const { name } = lastIndexOf(newest);
+    const open = this.#open?.entries.indexes.at(-1) === name ? this.#open : await OpenSeries.read(series, name, signal);
+    await open.checkListing(indexes, signal);
+    return open;
+  }
+
+  /** A series that is damaged, has another key, or is from a later release cannot be continued. */
+  #giveUpSeries(error: unknown): undefined {
+    const isOfKey = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'encryptionKey';
+    if (!isOfKey && !isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'IncompatibleVersion'))
+      throw error;
+    this.#parts.log('warn', 'backup.series_abandoned', { error });
+    return undefined;
+  }
+
+  async #addPoint(open: OpenSeries): Promise<void> {
+    const { settings, record, runtime, signal, log } = this.#parts;
+    this.#open = open;
+    const startedAt = runtime.now();
+    const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
+    const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output);
+    const { index, lacks } = point;
+    const checkUntil = runtime.now() + Math.max(settings.everyMs, CHECK_MS_MIN);
+    while (open.checkedPacks < open.packs && runtime.now() < checkUntil) await open.checkNextPack(signal);
+    const [path, lacked] = [open.series.indexPath(index.name), lacks.slice(0, NAMED_TENANTS_MAX)];
+    await record.notePoint({ path, timeMs: index.timeMs, lackedCount: lacks.length, lacked });
+    const { objects, bytes } = output.uploaded;
+    const fields = {
+      time: new Date(index.timeMs).toISOString(),
+      objects,
+      bytes,
+      ms: Math.round(runtime.now() - startedAt),
+    };
+    if (lacks.length > 0) return log('warn', 'backup.incomplete', { ...fields, lackedCount: lacks.length, lacked });
+    log('info', 'backup.stored', fields);
+    await point.announce();
+    if (open.checkedPacks === open.packs) await this.#prune();
+  }
+
+  async #prune(): Promise<void> {
+    const { settings, record, signal, log } = this.#parts;
+    const { all, nowMs = Infinity } = await listSeries(settings.place, record.current.folder, signal);
+    for (const series of await prune(all, Math.min(this.#timeMs(), nowMs) - settings.retention.keepMs, signal))
+      log('info', 'backup.pruned', { series });
+  }
+}
+
+function lastIndexOf({ indexes }: NewestSeries): ListedIndex {
+  return indexes.at(-1) as ListedIndex;
+}

@@ -1,0 +1,60 @@
+import { equals } from '@flotilla/bytes';
+import { damagedObject } from '../format/backup-errors.js';
+import { PACK, type PackEntry, packKey } from '../format/entries.js';
+import { IndexEntries } from '../store/index-entries.js';
+import type { ListedIndex, Series } from '../store/series.js';
+
+/** What the writer knows of the series that it adds to. After a failed run it must be read again. */
+export class OpenSeries {
+  readonly series: Series;
+  readonly entries: IndexEntries;
+  /** How many packs it has, and how many of the first ones were read back. */
+  packs = 0;
+  checkedPacks = 0;
+  /**
+   * By group: a revision and number of splits at which all its content is stored. It is not part of an index, since a
+   * repair or a copy of the disks can give a revision another content. Both restart the writer.
+   */
+  readonly wholeGroups: Map<number, string> = new Map();
+
+  constructor(series: Series, entries: IndexEntries = new IndexEntries()) {
+    this.series = series;
+    this.entries = entries;
+  }
+
+  /** @throws {FlotillaError} as `Series.readIndex` does */
+  static async read(series: Series, index: string, signal: AbortSignal): Promise<OpenSeries> {
+    const { entries, newest } = await IndexEntries.read(series, index, signal);
+    return Object.assign(new OpenSeries(series, entries), { packs: newest.packs, checkedPacks: newest.checkedPacks });
+  }
+
+  /** @throws {FlotillaError} StorageCorrupt if the store has lost an object that the next point may need */
+  async checkListing(indexes: readonly ListedIndex[], signal: AbortSignal): Promise<void> {
+    const { series } = this;
+    const lost = this.entries.indexes.find((needed) => !indexes.some(({ name }) => name === needed));
+    if (lost !== undefined) throw damagedObject(series.place.store.name, series.indexPath(lost), 'it is missing');
+    const sizes = new Map((await series.listPacks(signal)).map(({ name, size }) => [name, size]));
+    for (let number = 0; number < this.packs; number++) {
+      const { name, size } = this.#pack(number);
+      if (sizes.get(name) !== size) throw this.#damaged(name, sizes.has(name));
+    }
+  }
+
+  /** Reads back the first pack that was never read. @throws {FlotillaError} StorageCorrupt */
+  async checkNextPack(signal: AbortSignal): Promise<void> {
+    const { store, tools } = this.series.place;
+    const { name, sha256 } = this.#pack(this.checkedPacks);
+    const bytes = await store.get(this.series.packPath(name), signal);
+    if (bytes === undefined || !equals(tools.sha256(bytes), sha256)) throw this.#damaged(name, bytes !== undefined);
+    this.checkedPacks++;
+  }
+
+  #pack(number: number): PackEntry {
+    return this.entries.get(packKey(number), PACK) as PackEntry;
+  }
+
+  #damaged(pack: string, exists: boolean): Error {
+    const { series } = this;
+    return damagedObject(series.place.store.name, series.packPath(pack), exists ? 'it is damaged' : 'it is missing');
+  }
+}

@@ -106,6 +106,7 @@ const deno = unitTests('deno', {
         '**/*.deno.test.ts',
         'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
         'packages/node/src/http/http-drain.test.ts',
+        'packages/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
         'packages/quic-transport-ponyfill/test/*.test.ts',
         'packages/sqlite-engine/src/{connection/recursion-check,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
         'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
@@ -113,7 +114,7 @@ const deno = unitTests('deno', {
       ],
   exclude: [
     'packages/{storage-browser,flotilla}/**',
-    'packages/node/**/!(http-drain).test.ts',
+    'packages/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
     // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
     ...(isFull ? [] : ['**/lossy-conformance.*']),
   ],

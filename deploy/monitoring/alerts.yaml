@@ -45,6 +45,15 @@ groups:
         annotations:
           summary: 'A tenant of {{ $labels.job }} has the problem {{ $labels.kind }}'
           description: All calls of that tenant fail. "flotilla status" names it. Mend the migration, or restore the tenant from a backup.
+      - alert: FlotillaBackupProblem
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"backup_failing|backup_overdue|backup_not_shared"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backups of {{ $labels.job }} have the problem {{ $labels.kind }}'
+          description: >-
+            {{ range printf "min(flotilla_backup_age_seconds{job=%q})" $labels.job | query }}There has been no good point
+            for {{ .Value | humanizeDuration }}. {{ end }}"flotilla status" gives the reason.
       # These three take every problem of the status that no other rule names, also those of later releases.
       - alert: FlotillaClusterUnavailable
         expr: max by (job, kind) (flotilla_cluster_problems{severity="unavailable"}) > 0
@@ -65,7 +74,7 @@ groups:
       - alert: FlotillaClusterWarning
         expr: >-
           max by (job, kind) (flotilla_cluster_problems{severity="warning",
-          kind!~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ"}) > 0
+          kind!~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ|backup_failing|backup_overdue|backup_not_shared"}) > 0
         for: 1h
         labels: { severity: info }
         annotations:

@@ -6,7 +6,7 @@
 export { backup } from './backup.js';
 export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials, EmbeddedOptions, GroupServer, LogRecord, RecordLogger } from '@flotilla/node';
-export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';
+export { type BackupsOptions, type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';
 export { replicate } from './replicate.js';
 export type { ReplicateOptions } from '@flotilla/node';
 export type { BytesMember, BytesMemberOptions } from './replicate-groups.js';

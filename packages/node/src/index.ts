@@ -1,4 +1,5 @@
 export type { Credentials, EmbeddedOptions, LogRecord, RecordLogger } from './embedded/embedded-options.js';
+export type { BackupsOptions } from './backups/backups-option.js';
 export type { ReplicateOptions } from './embedded/replicate-bytes.js';
 export type { GroupServer } from './embedded/group-node.js';
 export type { EmbeddedServer, ServeOptions } from './embedded/embedded-server.js';

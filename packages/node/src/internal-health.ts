@@ -13,7 +13,8 @@ export {
   withoutRemoved,
 } from './health/known-nodes.js';
 export { releaseOf } from './health/node-problems.js';
-export { groupList, numberRanges, type Problem, type ProblemKind } from './health/problem.js';
+export { groupList, numberRanges, type Problem, type ProblemKind, timeText } from './health/problem.js';
 export { needsSecondLook, type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
 export { endangeredGroups } from './health/stop-check.js';
+export { type BackupStanding, backupStanding } from './health/backup-problems.js';
 export { databaseTotals, tenantTotals } from './health/tenant-problems.js';

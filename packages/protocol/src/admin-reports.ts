@@ -90,6 +90,8 @@ export interface MigrationReport {
 export interface ErasureReport {
   /** The nodes that may still have deleted data, with the groups concerned. Empty if it has left them all. */
   readonly missed: readonly { readonly node: number; readonly groups: readonly number[]; readonly reason: string }[];
+  /** Only with automatic backups: when the data will have left them, if they keep succeeding. ISO 8601. */
+  readonly leavesBackupsBy?: string;
 }
 
 /** The result or the plan of a repair. Both lists are empty if every group has a majority. */

@@ -12,7 +12,7 @@ export function eraseCommand(): Command {
     'remove all deleted data from the history, the logs and the snapshots: exit code 0, or 1 if a server was missed',
   ).action(async (options: ConnectionOptions, command: Command) => {
     const report = await withClient(options, ({ admin }) => admin.erase(givenTimeout(command)));
-    const { missed } = report;
+    const { missed, leavesBackupsBy } = report;
     printResult(options, report, [
       ...missed.map(
         ({ node, groups, reason }) => `node ${node}${groups.length === 0 ? '' : `, ${groupList(groups)}`}: ${reason}`,
@@ -20,6 +20,9 @@ export function eraseCommand(): Command {
       missed.length === 0
         ? 'all deleted data has left all servers'
         : 'these may still have deleted data; run the command again when they are well',
+      ...(leavesBackupsBy === undefined
+        ? []
+        : [`it leaves the automatic backups of this cluster by ${leavesBackupsBy}, if they keep succeeding`]),
     ]);
     if (missed.length > 0) process.exitCode = ExitCode.failure;
   });

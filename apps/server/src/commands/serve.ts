@@ -48,7 +48,7 @@ async function serve(options: Record<string, string | boolean | undefined>): Pro
     file,
     otherVariables: OTHER_VARIABLES,
   });
-  const config = serveConfig(loaded.values, loaded.sources);
+  const config = serveConfig(loaded.values, loaded.sources, environment);
   if (options['printConfig'] === true) {
     for (const { name } of SERVE_SETTINGS) {
       line(`${name} = ${JSON.stringify(loaded.values.get(name) ?? null)}  (${loaded.sources.get(name) ?? 'not set'})`);

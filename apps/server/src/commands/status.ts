@@ -2,6 +2,8 @@ import type { GroupSummary, NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { printable } from '@flotilla/node/internal';
 import {
+  type BackupStanding,
+  backupStanding,
   type ClusterHealth,
   clusterHealth,
   currentNodes,
@@ -14,6 +16,7 @@ import {
   reportsOf,
   databaseTotals,
   tenantTotals,
+  timeText,
   type TrailingReplica,
   trailingReplicas,
   trailsBy,
@@ -45,6 +48,7 @@ export function statusCommand(): Command {
     const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
     const tenants = tenantTotals(reportsOf(answers));
     const databases = databaseTotals(reportsOf(answers));
+    const backups = backupStanding(reportsOf(answers));
     if (options.json === true) {
       json({
         nodes: nodes.map((node) => nodeJson(node, names)),
@@ -53,6 +57,7 @@ export function statusCommand(): Command {
         replicationFactor: replicationFactor ?? null,
         health,
         ...(tenants && { tenants, databases }),
+        ...(backups && { backups }),
       });
     } else {
       process.stdout.write(nodeTable(nodes, groups, names));
@@ -69,12 +74,18 @@ export function statusCommand(): Command {
         for (const text of releaseLines(totals.releases, (node) => idAndName(node, names)))
           line(isNamed ? `  ${text}` : text);
       }
+      if (backups !== undefined) line(printable(backupsText(backups)));
       for (const problem of health.problems) line(problemText(problem));
       for (const step of healingSteps(answers)) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
     }
     if (!nodes.some((node) => node.reachable)) process.exitCode = ExitCode.unavailable;
   });
+}
+
+function backupsText({ to, everyMs, isEncrypted, lastGoodMs, ageMs }: BackupStanding): string {
+  const last = lastGoodMs === null ? 'there is no good point yet' : `the last good point is ${timeText(ageMs)} old (${new Date(lastGoodMs).toISOString()})`;
+  return `${isEncrypted ? 'encrypted ' : ''}backups every ${timeText(everyMs)} to ${to}: ${last}`;
 }
 
 function nodeJson(node: NodeAnswer, names: ReadonlyMap<number, string>): Readonly<Record<string, unknown>> {

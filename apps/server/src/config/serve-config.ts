@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS, parseAllowedHosts, SpiffePolicy, SVID_RELOAD_MS } from '@flotilla/node/internal';
-import { milliseconds, mountOf, type ServerConfig, tlsFiles } from '@flotilla/node/internal/server';
+import { backupAccessFromEnvironment, backupSettingsOf, milliseconds, mountOf, type ServerConfig, tlsFiles } from '@flotilla/node/internal/server';
+import type { Environment } from './environment.js';
 import type { SettingSource } from './load-settings.js';
 import { nodeConfig } from './node-settings.js';
 import type { SettingValue } from './setting.js';
@@ -14,6 +15,7 @@ import type { SettingValue } from './setting.js';
 export function serveConfig(
   values: ReadonlyMap<string, SettingValue>,
   sources: ReadonlyMap<string, SettingSource> = new Map(),
+  environment: Environment = {},
 ): ServerConfig {
   const text = (name: string): string | undefined => values.get(name) as string | undefined;
   const number = (name: string): number | undefined => values.get(name) as number | undefined;
@@ -54,11 +56,20 @@ export function serveConfig(
     historyBytes: number('historyBytes'),
     historyVersions: number('historyVersions'),
     clientConnectionsMax: number('clientConnectionsMax'),
+    backups: backupsOf(values, environment, dataFolder),
     allowPlain: flag('allowPlain') ?? false,
     allowedOrigins: list('allowedOrigins') ?? [],
     logLevel: oneOf('logLevel', text('logLevel'), LOG_LEVELS),
     logFormat: oneOf('logFormat', text('logFormat'), ['text', 'json'] as const),
   };
+}
+
+function backupsOf(values: ReadonlyMap<string, SettingValue>, environment: Environment, dataFolder: string): ServerConfig['backups'] {
+  const to = values.get('backupTo') as string | undefined;
+  const [everyMs, keepDays] = ['backupEveryMs', 'backupKeepDays'].map((name) => values.get(name) as number | undefined);
+  if (to !== undefined) return backupSettingsOf({ to, everyMs, keepDays, ...backupAccessFromEnvironment(environment) }, dataFolder);
+  if ((everyMs ?? keepDays) === undefined) return undefined;
+  throw invalidConfig('backupTo', 'is needed with backupEveryMs and backupKeepDays');
 }
 
 function bytes(key: string, value: number | undefined): number | undefined {

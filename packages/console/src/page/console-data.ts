@@ -22,6 +22,15 @@ export type ConsoleStatus = Pick<
     readonly databases?: Readonly<Record<string, unknown>>;
   };
   readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number } | null;
+  /** Set if the server has automatic backups. Times are in ms since 1970. */
+  readonly backups?: {
+    readonly to: string;
+    readonly everyMs: number;
+    readonly isEncrypted: boolean;
+    readonly lastGoodMs: number | null;
+    readonly clockMs: number;
+    readonly failure: string | null;
+  };
   readonly memory?: {
     readonly state: 'room' | 'low' | 'exceeded';
     readonly quotas: readonly { readonly quota: string; readonly used: number; readonly limit: number }[];

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { BackupsView } from '../data/backups-view.js';
 import { DataView } from '../data/data-view.js';
 import { DiskView } from '../data/disk-view.js';
 import { ApplicationCard } from '../data/machine-totals.js';
@@ -97,6 +98,7 @@ export function ConsoleView(): VNode {
             </div>
             {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
             {disk}
+            {status.backups && <BackupsView backups={status.backups} />}
             <Moves status={status} />
             <div class="card">
               <h2>Group {group} in the last minutes</h2>

@@ -80,9 +80,12 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
     if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
     reportEvent(node, { name: 'backup.completed' });
   },
-  erase: ({ adminOnly, erasure }, { signal }) => {
+  erase: async ({ adminOnly, erasure, hostStatus, runtime }, { signal }) => {
     if (adminOnly === true) throw noKeys();
-    return erasure.eraseEverywhere(signal);
+    const report = await erasure.eraseEverywhere(signal);
+    const backups = hostStatus()['backups'] as { readonly erasedWithinMs: number } | undefined;
+    if (backups === undefined) return report;
+    return { ...report, leavesBackupsBy: new Date(runtime.wallClock() + backups.erasedWithinMs).toISOString() };
   },
   certificatesList: ({ node }) => ({ revoked: [...knownAccess(node).certificates] }),
   certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, revocationOf(pins), wait),

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, isAbsolute } from 'node:path';
 import { isQuicAddress, type TlsFiles } from '../transports/web-socket.js';
 import { type Deno, type DenoPermission, notPermitted } from './deno.js';
 
@@ -13,6 +13,8 @@ export interface Resources {
   readonly dataMount?: string | undefined;
   /** Paths of the certificate files. */
   readonly tls?: TlsFiles | undefined;
+  /** The URL of the bucket for backups, or the absolute path of their folder. */
+  readonly backupsTo?: string | undefined;
 }
 
 /**
@@ -69,13 +71,15 @@ function neededToDialQuic({ listen, seeds = [] }: Resources['node']): DenoPermis
   return bound.map((host) => ({ name: 'net', host: `${host}:0` }));
 }
 
-function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
+function neededBy({ node, http, dataFolder, dataMount, tls, backupsTo }: Resources): DenoPermission[] {
   const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
-  const folders = dataFolder === '' ? [] : [dataFolder];
+  const backups = backupsTo === undefined ? [] : [backupsTo];
+  const buckets = backups.filter((place) => !isAbsolute(place));
+  const folders = [...(dataFolder === '' ? [] : [dataFolder]), ...backups.filter((place) => isAbsolute(place))];
   // A mount point is told from a folder by comparing it with the one above it.
   const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
   return [
-    ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http])].map((address) => netOf(address)),
+    ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http]), ...buckets].map((address) => netOf(address)),
     ...(usesQuic({ node }) ? neededToDialQuic(node) : []),
     ...[...folders, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
     ...folders.map((path) => ({ name: 'write', path }) as const),

@@ -6,6 +6,7 @@ import type {
   ReplaceRebalancerParts,
   Readiness,
 } from '@flotilla/cluster';
+import type { BackupsOptions } from '../backups/backups-option.js';
 import type { EmbeddedOptions } from './embedded-options.js';
 import type { SpiffeOptions } from '../spiffe/spiffe-policy.js';
 
@@ -59,6 +60,11 @@ export interface ServeOptions
   readonly historyBytes?: number;
   /** How many recent writes each group keeps at most (default 100,000, at least 100). */
   readonly historyVersions?: number;
+  /**
+   * Backs up the cluster at intervals into a bucket or a shared folder, and stores only what has changed (default: no
+   * backups). A path alone stands for `{ to: path }`.
+   */
+  readonly backups?: BackupsOptions | string | URL | undefined;
   /** Replaces parts of the rebalancer. Give all servers the same: it runs on the leader of group 0. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   /**

@@ -16,6 +16,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
+import { backupSettingsOf } from '../backups/backups-option.js';
 import { closeInOrder } from '../cleanup-stack.js';
 import { parseAllowedHosts } from '../http/http-address.js';
 import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
@@ -48,7 +49,7 @@ const RULES: Rules = {
 /** The default. Such a cluster does not split its groups, and each further group costs processor time. */
 const GROUPS_WITH_DATABASES = 16;
 /** These are checked where they are read. */
-const OTHER_NAMES = ['listenPages', 'spiffeMembers', 'spiffeAdmins', 'spiffeClients', 'spiffeReaders'];
+const OTHER_NAMES = ['backups', 'listenPages', 'spiffeMembers', 'spiffeAdmins', 'spiffeClients', 'spiffeReaders'];
 
 /** Makes what a program adds to its server. It is called again if the server joins as a new member. */
 type PartsOf = (lifecycle: ServerLifecycle) => ProgramParts;
@@ -158,5 +159,6 @@ function serverConfig(options: WithLists): ServerConfig {
     historyBytes: options.historyBytes,
     historyVersions: options.historyVersions,
     rejoinAfterRemoval: options.rejoinAfterRemoval ?? false,
+    backups: options.backups === undefined ? undefined : backupSettingsOf(options.backups, shared.dataFolder),
   };
 }

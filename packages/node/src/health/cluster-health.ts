@@ -1,5 +1,6 @@
 import type { NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import { backupProblems } from './backup-problems.js';
 import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
@@ -46,6 +47,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
     ...labelProblems(groups, reports, nameOf),
     ...machineProblems(reports, nameOf),
     ...tenantProblems(reports, nameOf),
+    ...backupProblems(reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';
   return { state: worst === 'warning' ? 'healthy' : worst, problems };

@@ -50,6 +50,10 @@ export const SEVERITIES = {
   database_waiting: 'warning',
   database_retired: 'warning',
   group_too_large: 'warning',
+  // A rolling deploy waits for `healthy`, and may be what mends the option.
+  backup_failing: 'warning',
+  backup_overdue: 'warning',
+  backup_not_shared: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;
@@ -73,8 +77,10 @@ export function problem(
   return { kind, severity: SEVERITIES[kind], message: printable(message), nodes, groups };
 }
 
-/** A time in few words, rounded up to seconds or to the nearest minute. */
+/** A time in few words, rounded up to seconds, or to the nearest minute, hour or day. */
 export function timeText(ms: number): string {
+  if (ms >= 3 * 86_400_000) return `${Math.round(ms / 86_400_000)} days`;
+  if (ms >= 3 * 3_600_000) return `${Math.round(ms / 3_600_000)} h`;
   return ms < 120_000 ? `${Math.ceil(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
 }
 

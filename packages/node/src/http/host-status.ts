@@ -1,5 +1,6 @@
 import type { NodeReport } from '@flotilla/client';
 import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster';
+import { backupStanding } from '../health/backup-problems.js';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { SEVERITIES } from '../health/problem.js';
 import type { HostStatus } from '../server/open-node.js';
@@ -16,6 +17,16 @@ export function ownHealth(report: NodeReport): ClusterHealth {
 export function healthCheck(health: ClusterHealth): ReadinessCheck {
   const detail = failures(health).join('; ') || 'healthy, as far as this server sees';
   return { name: 'cluster', ok: true, warning: health.state !== 'healthy', detail };
+}
+
+export function backupMetric(status: ServerStatus): MetricFamily {
+  const standing = backupStanding([{ ...status }]);
+  return {
+    name: 'flotilla_backup_age_seconds',
+    help: 'The age of the last good point of the automatic backups. Before the first point, the uptime of this server.',
+    type: 'gauge',
+    samples: standing === undefined ? [] : [{ labels: {}, value: standing.ageMs / 1_000 }],
+  };
 }
 
 export function healthMetric({ problems }: ClusterHealth): MetricFamily {

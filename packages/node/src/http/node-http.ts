@@ -45,7 +45,8 @@ export async function startNodeHttp(
     },
     metrics: async () => {
       const open = server.open();
-      const own = open === undefined ? [] : [...(await nodeMetrics(open)), healthMetric(statusOf(open).health)];
+      const status = open && statusOf(open);
+      const own = open && status ? [...(await nodeMetrics(open)), healthMetric(status.health), backupMetric(status)] : [];
       return [...own, ...((await disk?.metrics()) ?? []), ...(api?.metrics() ?? []), ...moreMetrics()];
     },
     failed: (error) => logger.error('http.failed', { route: 'monitoring', cause: inspect(error) }),

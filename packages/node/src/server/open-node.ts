@@ -1,3 +1,4 @@
+import type { BackupsReport } from '@flotilla/backups/internal';
 import type { OpenTelemetry } from '@flotilla/client';
 import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
@@ -9,6 +10,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
+import { type MemberBackups, startBackups } from '../backups/member-backups.js';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
@@ -52,6 +54,8 @@ export interface HostStatus {
   /** The certificate that it shows; null without TLS. */
   readonly certificate: CertificateStatus | null;
   readonly memory: MemoryStatus;
+  /** Only with automatic backups. */
+  readonly backups?: BackupsReport;
 }
 
 /** What a program adds to the server inside it. */
@@ -95,6 +99,7 @@ export interface OpenNode extends AsyncDisposable {
   readonly endpoint: KvEndpoint;
   /** Has the server's own client. */
   readonly gateway: Gateway;
+  readonly backups: MemberBackups | undefined;
   readonly snapshots: SnapshotStore;
   /** Resolves with the memory of the process once the data outgrows its heap. */
   readonly outgrown: Promise<HostMemory>;
@@ -126,6 +131,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   if (quotaBytes !== 0 && stateMachine === undefined) stack.use(watchProcessMemory(groups));
   const acceptedBy = new Set<number>();
+  let backups: MemberBackups | undefined;
   const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
     pid: process.pid,
     version: VERSION,
@@ -137,6 +143,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     busyMs: systemRuntime.busyMs?.() || null,
     certificate: reloader?.status() ?? null,
     memory: memoryStatus(groups),
+    ...(backups && { backups: backups.report() }),
   });
   // The published options of a node leave it out.
   const forFiles = { beforeDataGroup: files.beforeDataGroup };
@@ -186,10 +193,12 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
   files.opened(gateway);
+  if (config.backups !== undefined) backups = stack.use(startBackups(config.backups, { node, gateway }, lifecycle));
   const kept = stack.move();
   const { snapshots } = storage;
   return {
     files,
+    backups,
     node,
     reloader,
     groups,

@@ -1,3 +1,4 @@
+import type { BackupSettings } from '@flotilla/backups/internal';
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import { checkClusterConfig } from '@flotilla/cluster/internal';
@@ -62,6 +63,8 @@ export interface ServerConfig {
   readonly historyVersions?: number | undefined;
   /** Connections of clients, over all listeners; undefined: the default. */
   readonly clientConnectionsMax?: number | undefined;
+  /** Undefined without automatic backups. */
+  readonly backups?: BackupSettings | undefined;
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
   readonly allowedOrigins: readonly string[];
@@ -101,7 +104,8 @@ export function requirePermissions(config: ServerConfig): void {
   requireSupportedDeno();
   const { listen, seeds } = config.node;
   const node = { listen: builtInAddresses(config, listen), seeds: builtInAddresses(config, seeds) };
-  requireServePermissions({ ...config, node, tls: config.isTlsText === true ? undefined : config.tls }, deno);
+  const tls = config.isTlsText === true ? undefined : config.tls;
+  requireServePermissions({ ...config, node, tls, backupsTo: config.backups?.place.store.name }, deno);
 }
 
 function checkRejoin({ rejoinAfterRemoval, node, storage }: ServerConfig): void {

@@ -99,7 +99,7 @@ export async function startNode(
     drain: (graceEnded) => {
       // Calls that still wait for the node to become ready have sent nothing, so they are refused.
       const giveUp = node.lifecycle.phase === 'ready' ? undefined : gateway.stop();
-      return Promise.all([giveUp, api?.stop(), parts.drain?.(graceEnded)]);
+      return Promise.all([giveUp, api?.stop(), open.backups?.[Symbol.asyncDispose](), parts.drain?.(graceEnded)]);
     },
     handOver: async () => {
       await lent?.takeBack();

@@ -13,6 +13,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from '@flotilla/storage';
 import { nodeDisk, storageError, SyncThreads } from '@flotilla/storage-node/internal';
 import { type DatabaseOptions, type KeptTenants, keepTenants, type RunnerFactory } from '@flotilla/tenants/internal';
+import { BACKUP_TOOLS } from '../backups/backup-tools.js';
 import { foreignFolder, isFromEarlierRelease, kindOfFolder, markFolder, markNewFolder } from '../server/folder-kind.js';
 import type { MemberDatabases } from './member-databases.js';
 
@@ -111,6 +112,7 @@ export class MemberFiles {
       isOfTenantsAlone,
       markFolder: () => this.#mark(),
       client,
+      sha256: (bytes) => BACKUP_TOOLS.sha256(bytes),
     });
   }
 

@@ -1,0 +1,50 @@
+import { isAbsolute, relative, sep } from 'node:path';
+import { type BackupSettings, OUTPUT_LIMITS, retentionOf } from '@flotilla/backups/internal';
+import { knownOptions } from '@flotilla/cluster/internal';
+import { invalidConfig, isRecord } from '@flotilla/errors/internal';
+import { type BackupAccess, backupPlaceOf, isBucketLocation } from './backup-place.js';
+
+/** The option `backups`. Give all members the same. */
+export interface BackupsOptions extends BackupAccess {
+  /** The URL of an S3-compatible bucket, such as `https://s3.example.com/bucket/shop`, or a folder that all members mount. */
+  readonly to: string | URL;
+  /** The time between two points, in ms (default 15 minutes; from 1 second to 7 days). */
+  readonly everyMs?: number | undefined;
+  /** For how many days a point can be restored (default 7; from 1 to 3,650). */
+  readonly keepDays?: number | undefined;
+}
+
+const NUMBERS = {
+  everyMs: { fallback: 15 * 60_000, least: 1_000, most: 7 * 86_400_000 },
+  keepDays: { fallback: 7, least: 1, most: 3_650 },
+} as const;
+
+/**
+ * Checks the option, without any I/O. No error repeats a secret or a URL.
+ *
+ * @param dataFolder Absolute; empty if the member has none
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolder: string): BackupSettings {
+  const options = typeof given === 'string' || given instanceof URL ? { to: given } : given;
+  if (!isRecord(options as unknown)) throw invalidConfig('backups', 'must be a folder, or an object with the option to');
+  knownOptions('backups.', options, ['to', 'credentials', 'encryptionKey', ...Object.keys(NUMBERS)]);
+  const { to, credentials, encryptionKey } = options;
+  const place = backupPlaceOf(to, { credentials, encryptionKey });
+  if (!isBucketLocation(to) && dataFolder !== '' && isWithin(dataFolder, place.store.name))
+    throw invalidConfig('backups', 'must not be within the data folder, since it would be lost together with that folder');
+  const [everyMs, keepDays] = [numberOf(options, 'everyMs'), numberOf(options, 'keepDays')];
+  return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS };
+}
+
+function numberOf(options: BackupsOptions, name: keyof typeof NUMBERS): number {
+  const { fallback, least, most } = NUMBERS[name];
+  const value = options[name] ?? fallback;
+  if (Number.isInteger(value) && value >= least && value <= most) return value;
+  throw invalidConfig(`backups.${name}`, `must be a whole number from ${least} to ${most}`);
+}
+
+function isWithin(folder: string, path: string): boolean {
+  const way = relative(folder, path);
+  return !isAbsolute(way) && way.split(sep)[0] !== '..';
+}

@@ -1,0 +1,42 @@
+import { AutomaticBackups, type BackupSettings, type BackupsReport } from '@flotilla/backups/internal';
+import { pause } from '@flotilla/client/internal';
+import type { ClusterNode } from '@flotilla/cluster';
+import type { Gateway } from '@flotilla/gateway';
+import { inOwnContext } from '../lifecycle/own-context.js';
+import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
+import { VERSION } from '../version.js';
+
+/** A stop waits so long for the release of the writer's lock. Otherwise the lock expires (ms). */
+const RELEASE_WAIT_MS = 1_000;
+
+/** The automatic backups of a running server. Disposing ends the current run, which the next writer continues. */
+export interface MemberBackups extends AsyncDisposable {
+  report(): BackupsReport;
+}
+
+/** Does not wait for the store, or for the cluster. */
+export function startBackups(
+  settings: BackupSettings,
+  { node, gateway }: { readonly node: ClusterNode; readonly gateway: Gateway },
+  { runtime, logger }: ServerLifecycle,
+): MemberBackups {
+  const backups = new AutomaticBackups(settings, {
+    member: async (signal) => {
+      await node.whenReady(signal);
+      return { client: await gateway.client({ signal }), nodeId: node.nodeId };
+    },
+    runtime,
+    software: VERSION,
+    log: (level, event, fields) => logger[level](event, fields),
+  });
+  const [stop, ended] = [new AbortController(), new AbortController()];
+  void inOwnContext(() => backups.run(stop.signal)).finally(() => ended.abort());
+  return {
+    report: () => backups.report(),
+    async [Symbol.asyncDispose]() {
+      if (stop.signal.aborted) return;
+      stop.abort();
+      await pause(runtime, RELEASE_WAIT_MS, ended.signal);
+    },
+  };
+}

@@ -8,7 +8,7 @@ import { checkAddress } from '../server/preconditions.js';
 import { statusOf } from '../server/readiness.js';
 import type { ServerConfig } from '../server/server-config.js';
 import type { ApiListener } from './api-listener.js';
-import { healthMetric } from './host-status.js';
+import { backupMetric, healthMetric } from './host-status.js';
 import { parseHttpAddress } from './http-address.js';
 import { type HttpEndpoint, type HttpSource, startHttp } from './http-server.js';
 import { DiskSpace, nodeMetrics } from './node-metrics.js';
@@ -46,7 +46,8 @@ export async function startNodeHttp(
     metrics: async () => {
       const open = server.open();
       const status = open && statusOf(open);
-      const own = open && status ? [...(await nodeMetrics(open)), healthMetric(status.health), backupMetric(status)] : [];
+      const own =
+        open && status ? [...(await nodeMetrics(open)), healthMetric(status.health), backupMetric(status)] : [];
       return [...own, ...((await disk?.metrics()) ?? []), ...(api?.metrics() ?? []), ...moreMetrics()];
     },
     failed: (error) => logger.error('http.failed', { route: 'monitoring', cause: inspect(error) }),

@@ -174,3 +174,20 @@ test('with little space, the log that a follower needs leaves the disk and stays
   await caughtUp();
   expect(source().snapshots).toBe(0);
 });
+
+test('a peer that is silent for seconds after its snapshot needs no second one', async () => {
+  const { world, behind, source, write, caughtUp, halfway } = await withNodeBehind();
+  behind.log.delay = () => 200;
+  world.network.heal();
+  await halfway();
+  await write(3);
+  await world.until(() => source().pins === 0);
+  world.network.isolate(3);
+  for (let second = 0; second < 6; second++) {
+    await write(2);
+    await world.virtual.advance(1_000);
+  }
+  world.network.heal();
+  await caughtUp();
+  expect(source().snapshots).toBe(1);
+});

@@ -33,8 +33,12 @@ interface TransferEnd {
   readonly isOwnFault?: boolean;
 }
 
-/** Stores a snapshot at `index` or later, unless a usable one is there. */
-type Provide = (group: Group, index: number, base: number) => Promise<void>;
+/** What a sender needs of the `SnapshotTaker`. */
+interface Taker {
+  /** Stores a snapshot at `index` or later, unless a usable one is there. */
+  provide(group: Group, index: number, base: number): Promise<void>;
+  delivered(group: Group, peer: number, index: number): void;
+}
 
 interface Running {
   readonly group: number;
@@ -57,7 +61,7 @@ const ACKNOWLEDGEMENT_POLL_MS = 10;
 export class SnapshotSender {
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
-  readonly #provide: Provide;
+  readonly #taker: () => Taker;
   readonly #interrupted: InterruptedTransfers;
   readonly #slots: Semaphore;
   readonly #throttle: Throttle;
@@ -66,8 +70,8 @@ export class SnapshotSender {
   readonly #running = new Map<string, Running>();
   readonly #ended = new Set<Promise<TransferEnd>>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles, provide: Provide) {
-    this.#provide = provide;
+  constructor(context: SnapshotContext, files: SnapshotFiles, taker: () => Taker) {
+    this.#taker = taker;
     this.#context = context;
     this.#files = files;
     this.#interrupted = new InterruptedTransfers(
@@ -120,6 +124,8 @@ export class SnapshotSender {
       return end;
     }
     this.#running.delete(key);
+    if (isOnDisk(group.machine) && end.error === undefined && running.index !== undefined)
+      this.#taker().delivered(group, message.to, running.index);
     if (isOnDisk(group.machine)) this.#keepIfResumable(request, running, end);
     this.#report(group, message.to, end);
     if (end.error === undefined) this.#retries.get(group)?.delete(message.to);
@@ -295,7 +301,7 @@ export class SnapshotSender {
     );
     running.index = least;
     try {
-      await this.#whileWriting(group, this.#provide(group, least, base), running);
+      await this.#whileWriting(group, this.#taker().provide(group, least, base), running);
     } catch (error) {
       // There is nothing to resume, so the log need not be kept. A snapshot that is only late may still come.
       if (!isFlotillaError(error, 'Timeout')) running.index = undefined;

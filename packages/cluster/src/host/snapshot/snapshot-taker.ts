@@ -76,6 +76,11 @@ export class SnapshotTaker {
     this.#pace.stop();
   }
 
+  /** A peer has stored the snapshot of a machine on disk, and now needs the entries after `index`. */
+  delivered(group: Group, peer: number, index: number): void {
+    this.#pace.trailing.add(group, peer, index);
+  }
+
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */
   takeIfDue(group: Group): void {
     const policy = this.#policy;
@@ -140,7 +145,7 @@ export class SnapshotTaker {
     const unneeded = Math.min(
       droppableIndex(group),
       this.#followers.neededAfter(group),
-      this.#sender.oldestSending(group.id),
+      this.#neededByTransfers(group),
     );
     if (unneeded >= log.firstIndex()) log.evict(Math.min(unneeded, log.compactionIndexKeeping(keepEntries, keepBytes)));
   }
@@ -316,14 +321,10 @@ export class SnapshotTaker {
     return this.#compactLog(group, mark, Math.max(least, this.#compactionIndex(group, unneeded, policy)));
   }
 
-  /**
-   * A slow follower may keep `bytesMax` from being compacted, and what came during its snapshot, unless the policy has
-   * fixed limits.
-   */
+  /** A slow follower may keep `bytesMax` from being compacted, unless the policy has fixed limits. */
   #keptForFollowersAfter(group: Group, { logPercent = 0, bytesMax }: SnapshotPolicy): number {
     if (logPercent === 0) return Infinity;
-    const bytes = bytesMax + Math.min(this.#pace.heldBytes(group), 4 * bytesMax);
-    return Math.max(this.#followers.neededAfter(group), group.log.compactionIndexKeeping(Infinity, bytes));
+    return Math.max(this.#followers.neededAfter(group), group.log.compactionIndexKeeping(Infinity, bytesMax));
   }
 
   #compactLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {
@@ -342,7 +343,7 @@ export class SnapshotTaker {
   }
 
   /**
-   * The index up to which to compact: not past a snapshot that is being sent to a peer, unless the log has grown far
+   * The index up to which to compact: not past the entries that a transfer needs, unless the log has grown far
    * beyond the policy.
    */
   #compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
@@ -352,7 +353,12 @@ export class SnapshotTaker {
       group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes),
     );
     const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
-    return isLong ? cut : Math.min(cut, this.#sender.oldestSending(group.id));
+    return isLong ? cut : Math.min(cut, this.#neededByTransfers(group));
+  }
+
+  /** The index after which peers need the log, because they get a snapshot, or have not caught up since. */
+  #neededByTransfers(group: Group): number {
+    return Math.min(this.#sender.oldestSending(group.id), this.#pace.trailing.neededAfter(group));
   }
 
   get #policy(): SnapshotPolicy {

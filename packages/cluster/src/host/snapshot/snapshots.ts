@@ -33,7 +33,7 @@ export class Snapshots {
     this.context = context;
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
-    this.sender = new SnapshotSender(context, this.files, (...order) => this.taker.provide(...order));
+    this.sender = new SnapshotSender(context, this.files, () => this.taker);
     this.room = new TransferRoom(
       context,
       (group) => this.#receiver.isReceiving(group) || context.groups.set.get(group)?.delivery.isInstalling === true,

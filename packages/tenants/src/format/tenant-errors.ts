@@ -30,7 +30,7 @@ export function noSpace(quota: 'tenant' | 'disk', used: number, limit: number): 
   const message =
     quota === 'tenant'
       ? `the tenant would take ${used} bytes, and tenantBytesMax is ${limit}; nothing was changed. Delete rows, or raise that limit`
-      : 'the disk of a member with this tenant is too full, and has no space for this; nothing was changed. Delete rows in small steps, remove tenants, enlarge the disks, or add members';
+      : 'the disk of a member with this tenant is too full, and has no space for this; nothing was changed. Delete rows in small steps, remove tenants, enlarge the disks, or replace the members one at a time with members that have larger disks';
   return new FlotillaError('QuotaExceeded', { message, details: { quota, used, limit } });
 }
 

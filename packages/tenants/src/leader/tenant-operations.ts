@@ -242,7 +242,7 @@ export class TenantOperations {
       if (!(await ran.log({}))) throw changedMeanwhile();
     } catch (cause) {
       if (!isFlotillaError(cause, 'QuotaExceeded')) throw cause;
-      const reason = `the disk of a member has no space to migrate ${tenantName(tenant.key)}. Free some space, or add members`;
+      const reason = `the disk of a member has no space to migrate ${tenantName(tenant.key)}. Free some space, or enlarge that disk`;
       const error = invalidConfig('migrations', reason, { cause });
       this.failedMigrations.note(
         tenant,

@@ -332,6 +332,24 @@ describe('urgency', () => {
     expect(settled(input).input.targets.get(0)?.voters).not.toContain(6);
   });
 
+  test.each([
+    ['named', new Map([[6, 4]])],
+    ['only', undefined],
+  ])('a full node gives no replica to the %s node that a removal needs for it', (_kind, replacements) => {
+    const full = {
+      quotas: [{ quota: 'disk', used: 90, limit: 100 }],
+      replicas: new Map([[1, new Map([['disk', 40]])]]),
+    };
+    const fields = { replacements, memory: new Map([[1, full]]) };
+    const groups: Parameters<typeof tableOf>[0] = { 1: [[1, 2, 6]] };
+    expect(planReplicaMoves(inputOf(clusterOf(groups, 1, 2, 4, draining), fields))).toEqual([
+      { group: 1, from: 6, to: 4, reason: 'removal' },
+    ]);
+    expect(planReplicaMoves(inputOf(clusterOf(groups, 1, 2, 4, 5, draining), fields))).toEqual([
+      { group: 1, from: 1, to: 5, reason: 'memory' },
+    ]);
+  });
+
   test('a move for balance whose target stays away is taken back', () => {
     const targets = tableOf({ 1: [[1, 2, 4]] }).groups;
     const input = away(inputOf(clusterOf({ 1: [[1, 2, 3]] }, 1, 2, 3, 4, 5), { targets }), 4);

@@ -152,13 +152,20 @@ export class ReplicaPlan {
     const movable = [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && sizeOf(group) > 0);
     const fill = Math.min(FILL.required, share - RELIEF_MIN);
     for (const group of movable.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b)) {
-      const to = rule.bestNode(group, from, fill, rule.stableCandidates);
+      const to = rule.bestNode(group, from, fill, this.#spareNodes(group, from));
       if (to === undefined || (share <= FILL.critical && rule.spreadChange({ group, from, to }) > 0)) continue;
       this.#room--;
       this.#add('memory', { group, from, to });
       return true;
     }
     return false;
+  }
+
+  /** The nodes that may take a replica of `from`. The removal of another voter could not end without its substitute. */
+  #spareNodes(group: number, from: number): readonly number[] {
+    const target = this.#input.targets.get(group);
+    const needed = target && this.#needed.next(target);
+    return this.#rule.stableCandidates.filter((node) => node !== needed?.to || from === needed.from);
   }
 
   /** All surplus voters go at once, so that the group does not pick the ones that stay. */

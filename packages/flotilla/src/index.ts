@@ -9,6 +9,7 @@ export type { Credentials, EmbeddedOptions, GroupServer, LogRecord, RecordLogger
 export { type BackupsOptions, type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';
 export { replicate } from './replicate.js';
 export type { ReplicateOptions } from '@flotilla/node';
+export { restore, type RestoreOptions, type RestoreResult } from '@flotilla/node';
 export type { BytesMember, BytesMemberOptions } from './replicate-groups.js';
 export type { MachinesOptions, MemberOptions } from '@flotilla/node/internal/server';
 export { vshardOfKey } from './vshard-of-key.js';

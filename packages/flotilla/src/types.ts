@@ -91,6 +91,14 @@ export type {
   VshardReport,
 } from '@flotilla/protocol';
 export type { BackupGroup, BackupSummary, BackupTenants, Exactness, Verb } from '@flotilla/protocol/internal';
+export type {
+  BackupAccess,
+  BackupPoint,
+  BucketCredentials,
+  BucketKeys,
+  PointChoice,
+  RestoreProgress,
+} from '@flotilla/protocol/internal';
 export type { Change, LockCallback, NumberLike, RepairOptions, TokenSource } from '@flotilla/client/internal';
 export type {
   AddedMember,

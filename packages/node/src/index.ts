@@ -3,6 +3,7 @@ export type { BackupsOptions } from './backups/backups-option.js';
 export type { ReplicateOptions } from './embedded/replicate-bytes.js';
 export type { GroupServer } from './embedded/group-node.js';
 export type { EmbeddedServer, ServeOptions } from './embedded/embedded-server.js';
+export { restore, type RestoreOptions, type RestoreResult } from './restore/restore.js';
 export { serve } from './serve.js';
 export type { SpiffeOptions } from './spiffe/spiffe-policy.js';
 export { transportsOf } from './transports/transports.js';

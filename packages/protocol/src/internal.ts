@@ -250,3 +250,11 @@ export {
   type TopTenantsQuestion,
 } from './top-tenants.js';
 export { FINGERPRINTS, PairFingerprint } from './pair-fingerprint.js';
+export type {
+  BackupAccess,
+  BackupPoint,
+  BucketCredentials,
+  BucketKeys,
+  PointChoice,
+  RestoreProgress,
+} from './backup-points.js';

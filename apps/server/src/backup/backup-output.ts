@@ -4,8 +4,8 @@ import { sep } from 'node:path';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
+import { openError, transferError, unusable } from '@flotilla/node/internal';
 import { AtomicFile } from '../files/atomic-file.js';
-import { openError, transferError, unusable } from './file-errors.js';
 
 /** Where a backup is written. Disposing of a file before `publish` leaves nothing. */
 export interface BackupOutput extends AsyncDisposable {

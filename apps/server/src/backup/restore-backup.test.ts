@@ -7,6 +7,7 @@ import { ClusterRecovery } from '@flotilla/cluster/internal';
 import type { KvStore } from '@flotilla/kv';
 import { BackupWriter } from '@flotilla/kv/internal/backup';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
+import { restoreBackup, type RestoreBackupOptions, type Restored } from '@flotilla/node/internal/server';
 import { DIRECTORY_KEYSPACE, keyspacePrefix, namedKeyspace, writeStoredPair } from '@flotilla/protocol/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -15,7 +16,6 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openStoppedStorage } from '../commands/recover.js';
 import { AtomicFile } from '../files/atomic-file.js';
 import { openBackupOutput } from './backup-output.js';
-import { restoreBackup, type RestoreBackupOptions, type Restored } from './restore-backup.js';
 
 const NOW = Date.UTC(2027, 0);
 const CLUSTER = 'ab'.repeat(16);
@@ -64,7 +64,14 @@ async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions>
   await writeFile(file, bytes);
   const runtime = { randomBytes: (length: number) => systemRuntime.randomBytes(length), wallClock: () => now };
   const dataFolder = join(folder, 'new', 'data');
-  return await restoreBackup({ file, dataFolder, replacesCluster: false, quotaBytes: Infinity, runtime, ...options });
+  return await restoreBackup({
+    source: file,
+    dataFolder,
+    replacesCluster: false,
+    quotaBytes: Infinity,
+    runtime,
+    ...options,
+  });
 }
 
 /** Recovers a data folder, and returns the store of group 1. */
@@ -174,8 +181,8 @@ test('the error for an unusable file name says what is wrong with it', async () 
     [() => write(folder), /it names a folder/],
     [() => write(`${folder}/missing/`), /it names a folder/],
     [() => write(join(folder, 'file', 'below')), /a part of its path is not a folder/],
-    [() => restore(backup(), { file: join(folder, 'missing') }), /there is no such file/],
-    [() => restore(backup(), { file: folder }), /it is a folder/],
+    [() => restore(backup(), { source: join(folder, 'missing') }), /there is no such file/],
+    [() => restore(backup(), { source: folder }), /it is a folder/],
     [() => restore(backup(), { dataFolder: join(folder, 'file') }), /it is a file/],
   ] as const) {
     await expect(attempt()).rejects.toMatchObject({ code: 'InvalidArgument', message: expect.stringMatching(why) });

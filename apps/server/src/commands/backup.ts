@@ -2,15 +2,23 @@ import type { FlotillaClient } from '@flotilla/client';
 import { writeBackup, type WriteBackupOptions, type WrittenBackup } from '@flotilla/client/internal/backup';
 import { type BackupContent, inspectBackup } from '@flotilla/kv/internal/backup';
 import { printable, printableJson, VERSION } from '@flotilla/node/internal';
+import { BackupInput, type WaitingCounts, WaitingWork } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { writeTenants } from '@flotilla/tenants/internal';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
 import { exactnessText } from '../backup/backup-exactness.js';
-import { BackupInput } from '../backup/backup-input.js';
 import { openBackupOutput } from '../backup/backup-output.js';
+import {
+  openSource,
+  PLACE_HELP,
+  pointJson,
+  pointLines,
+  type PointOptions,
+  withPointOptions,
+  withPointProgress,
+} from '../backup/backup-point.js';
 import { contentText, warningsOf } from '../backup/backup-text.js';
-import { type WaitingCounts, WaitingWork } from '../backup/waiting-work.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
@@ -18,6 +26,7 @@ import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
+import { backupListCommand } from './backup-list.js';
 
 interface BackupOptions extends ConnectionOptions {
   readonly overwrite?: boolean;
@@ -40,6 +49,7 @@ export function backupCommand(): Command {
         .default('linearizable'),
     )
     .action(backup)
+    .addCommand(backupListCommand())
     .addCommand(inspectCommand());
 }
 
@@ -99,14 +109,20 @@ async function keysIn({ admin }: FlotillaClient): Promise<number> {
 }
 
 function inspectCommand(): Command {
-  return new Command('inspect')
-    .argument('<file>', 'a backup, plain or gzip; - for standard input')
+  return withPointOptions(new Command('inspect'))
+    .argument('<file>', `a backup, plain or gzip; - for standard input; or ${PLACE_HELP}`)
     .description('check every byte of a backup and show what is in it')
     .option('--json', 'print JSON')
     .action(async (path: string, _: unknown, command: Command) => {
-      await using input = await BackupInput.open(path);
+      // `backup` also has --json, and takes it wherever it stands.
+      const options = command.optsWithGlobals<PointOptions>();
+      const source = await openSource(path, options);
+      await using input = await BackupInput.open(source);
       const work = new WaitingWork();
-      const content = await inspectBackup(work.counted(input.parts()), systemRuntime.wallClock());
+      const content = await withPointProgress(source, options, (onProgress) => {
+        const parts = input.parts((doneBytes, totalBytes) => onProgress({ stage: 'reading', doneBytes, totalBytes }));
+        return inspectBackup(work.counted(parts), systemRuntime.wallClock());
+      });
       const { summary, keysWithLeases, expiringKeys, expiredKeys } = content;
       const result = {
         ...summary,
@@ -115,10 +131,11 @@ function inspectCommand(): Command {
         expiringKeys,
         expiredKeys,
         access: accessJson(content.access),
+        ...pointJson(source),
       };
-      // `backup` has the same option, and takes it wherever it stands.
-      if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json(result);
-      else process.stdout.write(summaryText(content, work.counts));
+      if (options.json === true) return json(result);
+      for (const text of pointLines(source)) line(text);
+      process.stdout.write(summaryText(content, work.counts));
     });
 }
 

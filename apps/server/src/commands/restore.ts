@@ -1,13 +1,20 @@
 import { resolve } from 'node:path';
-import { isEmptyAccess, SERVERS_MAX } from '@flotilla/cluster/internal';
-import { invalidArgument } from '@flotilla/errors/internal';
-import { quotaBounds, sum } from '@flotilla/kv/internal/backup';
-import { canonicalAddress } from '@flotilla/routing/internal';
+import { isEmptyAccess } from '@flotilla/cluster/internal';
+import { sum } from '@flotilla/kv/internal/backup';
+import { type ChosenPoint, localQuota, restoreBackup, type Restored } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
+import {
+  openSource,
+  PLACE_HELP,
+  pointJson,
+  pointLines,
+  type PointOptions,
+  withPointOptions,
+  withPointProgress,
+} from '../backup/backup-point.js';
 import { contentText, warningsOf } from '../backup/backup-text.js';
-import { restoreBackup, type Restored } from '../backup/restore-backup.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { byteSize } from '../output/numbers.js';
@@ -15,7 +22,7 @@ import { json, line, warn } from '../output/print.js';
 import { printTable } from '../output/table.js';
 import { CLOCK_BEHIND } from '../recovery/recovery-text.js';
 
-interface RestoreOptions {
+interface RestoreOptions extends PointOptions {
   readonly dataFolder: string;
   readonly servers?: string;
   readonly quotaBytes?: number;
@@ -24,13 +31,12 @@ interface RestoreOptions {
   readonly replicationFactor?: number;
   readonly replacesCluster?: boolean;
   readonly dropEffects?: boolean;
-  readonly json?: boolean;
 }
 
 /** `flotilla restore FILE`: the data folders of a new cluster, with the data of a backup. */
 export function restoreCommand(): Command {
-  return new Command('restore')
-    .argument('<file>', 'a backup, plain or gzip; - for standard input')
+  return withPointOptions(new Command('restore'))
+    .argument('<file>', `a backup, plain or gzip; - for standard input; or ${PLACE_HELP}`)
     .description("make the data folder of a new cluster's first server from a backup")
     .requiredOption('--data-folder <folder>', 'the folder to fill; it must be empty or missing')
     .addOption(
@@ -52,35 +58,13 @@ export function restoreCommand(): Command {
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
       const dataFolder = resolve(options.dataFolder);
-      const restored = await restoreBackup({
-        ...options,
-        file,
-        dataFolder,
-        servers: options.servers === undefined ? undefined : addressesIn(options.servers),
-        quotaBytes: (options.quotaBytes ?? localQuota('memory')) || Infinity,
-        replacesCluster: options.replacesCluster === true,
-        runtime: systemRuntime,
-        interruption,
-      });
-      report(restored, dataFolder, options);
+      const source = await openSource(file, options);
+      const servers = options.servers?.split(',');
+      const restored = await withPointProgress(source, options, (onProgress) =>
+        restoreBackup({ ...options, source, dataFolder, servers, runtime: systemRuntime, onProgress, interruption }),
+      );
+      report(restored, source, dataFolder, options);
     });
-}
-
-/** @throws InvalidArgument */
-function addressesIn(list: string): string[] {
-  const addresses = list.split(',').map((address) => canonicalAddress(address.trim()));
-  const twice = addresses.find((address, at) => addresses.indexOf(address) !== at);
-  if (twice === undefined && addresses.length <= SERVERS_MAX) return addresses;
-  const reason =
-    twice === undefined
-      ? `--servers takes at most ${SERVERS_MAX} addresses, got ${addresses.length}`
-      : `--servers names ${twice} twice`;
-  throw invalidArgument('servers', reason);
-}
-
-/** The quota that a server would have in place of this process, in bytes. */
-function localQuota(name: 'heap' | 'memory'): number {
-  return quotaBounds(systemRuntime.memory?.(), undefined).find(({ quota }) => quota === name)?.limit ?? Infinity;
 }
 
 function effectsText(count: number, { dropEffects }: RestoreOptions): string {
@@ -93,7 +77,7 @@ function effectsText(count: number, { dropEffects }: RestoreOptions): string {
   );
 }
 
-function report(restored: Restored, dataFolder: string, options: RestoreOptions): void {
+function report(restored: Restored, source: string | ChosenPoint, dataFolder: string, options: RestoreOptions): void {
   const { clusterId, content, waiting, servers, isClockBehind } = restored;
   const { groups, keysWithLeases, expiredKeys, access } = content;
   const keys = sum(groups, (group) => group.restored.keys);
@@ -125,8 +109,10 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
       isClockBehind,
       servers,
       access: accessJson(access),
+      ...pointJson(source),
     });
   }
+  for (const text of pointLines(source)) line(text);
   line(`${dataFolder}: ${contentText({ keys, bytes, ...(tenants && { tenants }) }, groups.length)}`);
   line(effectsText(waiting.waitingEffects, options));
   if (waiting.waitingMessages > 0)

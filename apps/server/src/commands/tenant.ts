@@ -26,6 +26,16 @@ import {
   vacuumTenant,
 } from '@flotilla/tenants/internal';
 import { type Command, Option } from 'commander';
+import {
+  openSource,
+  PLACE_HELP,
+  pointJson,
+  pointLines,
+  type PointOptions,
+  timeText,
+  withPointOptions,
+  withPointProgress,
+} from '../backup/backup-point.js';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
@@ -176,8 +186,10 @@ function copyToCommand(): Command {
 }
 
 function copyFromCommand(): Command {
-  return subcommand('copy-from', 'create a tenant from a SQLite file or a backup, or replace it in one step')
-    .argument('<file>', 'a database that no program has open, or a file of flotilla backup')
+  return withPointOptions(
+    subcommand('copy-from', 'create a tenant from a SQLite file or a backup, or replace it in one step'),
+  )
+    .argument('<file>', `a database that no program has open, a file of flotilla backup, or ${PLACE_HELP}`)
     .argument('[key]', KEY_HELP)
     .option(
       '--baseline <n>',
@@ -191,29 +203,45 @@ function copyFromCommand(): Command {
       (
         file: string,
         given: string | undefined,
-        options: ChangeOptions & { readonly baseline: number; readonly sourceKey?: string },
+        options: ChangeOptions & PointOptions & { readonly baseline: number; readonly sourceKey?: string },
       ) =>
         withTenants(options, async (client, database, totals) => {
           const key = checkTenantKey(given, database);
           const replaced = (await factsOfTenant(client, key)) !== undefined;
-          if (replaced && !(await confirmed(`Replace ${tenantName(key)}?`, options))) return;
-          const { bytes, warning, report } = await copyFileToTenant(
-            callerPartsOf(client),
-            key,
-            {
-              path: resolve(file),
-              baseline: options.baseline,
-              sourceKey: options.sourceKey,
-              scratch: tmpdir(),
-              setsTimers: totals?.setsTimers === true,
-            },
-            { signal: interruption() },
+          const source = await openSource(file, options, client.clusterId);
+          const from = typeof source === 'string' ? resolve(source) : source;
+          const by =
+            typeof from === 'string' ? '' : ` by the point of ${timeText(from.facts.timeMs, from.facts.assumedZone)}`;
+          if (replaced && !(await confirmed(`Replace ${tenantName(key)}${by}?`, options))) return;
+          const { bytes, warning, report } = await withPointProgress(from, options, (onProgress) =>
+            copyFileToTenant(
+              callerPartsOf(client),
+              key,
+              {
+                from,
+                onProgress,
+                baseline: options.baseline,
+                sourceKey: options.sourceKey,
+                scratch: tmpdir(),
+                setsTimers: totals?.setsTimers === true,
+              },
+              { signal: interruption() },
+            ),
           );
           if (warning !== undefined) warn(printable(warning));
           printResult(
             options,
-            { file, key: given ?? null, bytes, replaced, warning, ...(report && { restored: jsonFormOf(report) }) },
+            {
+              file,
+              key: given ?? null,
+              bytes,
+              replaced,
+              warning,
+              ...(report && { restored: jsonFormOf(report) }),
+              ...pointJson(from),
+            },
             [
+              ...pointLines(from),
               `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
               ...(report === undefined ? [] : restoreLines(report)),
             ],

@@ -1,4 +1,5 @@
 import type { InstanceOptions, OutboxItem, ScheduledCommand } from '@flotilla/client';
+import type { BackupPoint, PointChoice, RestoreProgress } from '@flotilla/protocol/internal';
 
 /** Options for `copyTo`. The timeout is for each step. */
 export interface CopyToOptions extends InstanceOptions {
@@ -6,18 +7,22 @@ export interface CopyToOptions extends InstanceOptions {
   readonly key?: string | undefined;
 }
 
-/** Options for `copyFrom`. */
-export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'> {
+/** Options for `copyFrom`. For the place that its own option `backups` names, a member uses the secrets given there. */
+export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'>, PointChoice {
   /** How many of the first migrations the file has, if neither Flotilla, Drizzle nor Prisma has noted that in it. */
   readonly baseline?: number;
   /** For a backup: the tenant to take from it (default: the one with the same key). */
   readonly sourceKey?: string | undefined;
+  /** Called while a point of automatic backups is read. */
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
 }
 
 /** What has become of the timers and effects of a tenant that was restored from a backup. */
 export interface RestoreReport {
-  /** When the backup was begun, in ms since 1970. */
+  /** The time of the point, or the time at which a backup file was begun, in ms since 1970. */
   readonly backupAtMs: number;
+  /** Only for automatic backups. */
+  readonly point?: BackupPoint;
   /** The timers that wait again. A copy under another key gets none. */
   readonly timerCount: number;
   /**
@@ -37,10 +42,11 @@ export interface TenantCopies {
    */
   copyTo(path: string, options?: CopyToOptions): Promise<void>;
   /**
-   * Creates a tenant from a SQLite file or from a backup, or replaces it in one step. The migrations that it lacks run
-   * first. A backup also replaces its timers, and gives a report. A SQLite file leaves them as they are.
+   * Creates a tenant, or replaces it in one step, from a SQLite file, a backup file, or the folder or bucket of
+   * automatic backups. The migrations that it lacks run first. A backup also replaces its timers, and gives a report.
+   * A SQLite file leaves them as they are.
    */
-  copyFrom(path: string, options?: CopyFromOptions): Promise<RestoreReport | undefined>;
+  copyFrom(path: string | URL, options?: CopyFromOptions): Promise<RestoreReport | undefined>;
   /**
    * Gives the free pages of a tenant back to the disks, and resolves to its size before and after. Its calls wait
    * meanwhile. Rejects with InvalidArgument if it does not exist.

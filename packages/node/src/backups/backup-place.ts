@@ -2,22 +2,17 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { BackupPlace, ObjectStore } from '@flotilla/backups/internal';
 import { invalidConfig, isRecord } from '@flotilla/errors/internal';
+import type { BackupAccess, BucketCredentials } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { parsePath } from '../files/parse-path.js';
+import { parsePath, type PathHost } from '../files/parse-path.js';
 import { BACKUP_TOOLS } from './backup-tools.js';
 import { BACKUP_VARIABLES as VARIABLES } from './backup-variables.js';
 import { parseBucketAddress } from './bucket-address.js';
-import { type BucketCredentials, checkedCredentials } from './bucket-credentials.js';
+import { checkedCredentials } from './bucket-credentials.js';
 import { BucketStore } from './bucket-store.js';
 import { FolderStore } from './folder-store.js';
 
-/** The secrets that backups need. */
-export interface BackupAccess {
-  /** The keys of a bucket. A folder needs no keys. */
-  readonly credentials?: BucketCredentials | undefined;
-  /** A random text of 32 to 1,024 characters, such as the output of `openssl rand -base64 32`. */
-  readonly encryptionKey?: string | undefined;
-}
+export type { BackupAccess };
 
 const LOCATION_CHARACTERS_MAX = 800;
 const KEY_CHARACTERS_MIN = 32;
@@ -26,9 +21,10 @@ const KEY_CHARACTERS_MAX = 1024;
 /**
  * The folder or the bucket at a location. Reads and writes nothing. No error repeats a secret or a URL.
  *
+ * @param known A place whose secrets are the default if the location is the same
  * @throws {FlotillaError} InvalidConfig
  */
-export function backupPlaceOf(location: string | URL, access: BackupAccess): BackupPlace {
+export function backupPlaceOf(location: string | URL, access: BackupAccess, known?: BackupPlace): BackupPlace {
   if (
     !isRecord(access as unknown) ||
     Object.keys(access).some((name) => name !== 'credentials' && name !== 'encryptionKey')
@@ -37,7 +33,9 @@ export function backupPlaceOf(location: string | URL, access: BackupAccess): Bac
   }
   const credentials = access.credentials === undefined ? undefined : checkedCredentials(access.credentials);
   const encryptionKey = access.encryptionKey === undefined ? undefined : checkedEncryptionKey(access.encryptionKey);
-  return { store: storeAt(location, credentials), tools: BACKUP_TOOLS, encryptionKey };
+  const store = storeAt(location, credentials, known?.store);
+  const knownKey = known?.store.name === store.name ? known.encryptionKey : undefined;
+  return { store, tools: BACKUP_TOOLS, encryptionKey: encryptionKey ?? knownKey };
 }
 
 /** The access that the variables FLOTILLA_BACKUP_* give. An empty variable counts as unset. @throws InvalidConfig */
@@ -64,7 +62,11 @@ export function isBucketLocation(location: string | URL): boolean {
   return /^\s*(?!file:)[a-z][a-z\d+]+:\//i.test(String(location));
 }
 
-function storeAt(location: unknown, credentials: BucketCredentials | undefined): ObjectStore {
+function storeAt(
+  location: unknown,
+  credentials: BucketCredentials | undefined,
+  known: ObjectStore | undefined,
+): ObjectStore {
   const text = location instanceof URL ? location.href : location;
   if (typeof text !== 'string' || text.trim() === '' || text.length > LOCATION_CHARACTERS_MAX) {
     throw invalidConfig(
@@ -75,6 +77,7 @@ function storeAt(location: unknown, credentials: BucketCredentials | undefined):
   if (isBucketLocation(text)) {
     const address = parseBucketAddress(text.trim());
     if (credentials !== undefined) return new BucketStore(address, credentials, systemRuntime);
+    if (known?.name === address.name) return known;
     const variables = `${VARIABLES.accessKeyId} and ${VARIABLES.secretAccessKey}`;
     throw invalidConfig(
       'credentials',
@@ -87,14 +90,16 @@ function storeAt(location: unknown, credentials: BucketCredentials | undefined):
       'the location looks like a URL without https://. If it is a folder, begin it with ./',
     );
   }
-  return new FolderStore(resolve(/^file:/i.test(text) ? folderOfUrl(text) : parsePath(text, 'backups')), systemRuntime);
+  return new FolderStore(pathOfLocation(text, 'backups'), systemRuntime);
 }
 
-function folderOfUrl(url: string): string {
+/** The absolute path that a path or a file: URL names. @throws {FlotillaError} InvalidConfig */
+export function pathOfLocation(text: string, option: string, host?: PathHost): string {
+  if (!/^file:\//i.test(text)) return resolve(parsePath(text, option, host));
   try {
-    return fileURLToPath(url);
+    return resolve(fileURLToPath(text));
   } catch {
-    throw invalidConfig('backups', 'the file: URL does not name a folder of this computer');
+    throw invalidConfig(option, 'the file: URL does not name a path of this computer');
   }
 }
 

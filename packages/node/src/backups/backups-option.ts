@@ -27,12 +27,16 @@ const NUMBERS = {
  */
 export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolder: string): BackupSettings {
   const options = typeof given === 'string' || given instanceof URL ? { to: given } : given;
-  if (!isRecord(options as unknown)) throw invalidConfig('backups', 'must be a folder, or an object with the option to');
+  if (!isRecord(options as unknown))
+    throw invalidConfig('backups', 'must be a folder, or an object with the option to');
   knownOptions('backups.', options, ['to', 'credentials', 'encryptionKey', ...Object.keys(NUMBERS)]);
   const { to, credentials, encryptionKey } = options;
   const place = backupPlaceOf(to, { credentials, encryptionKey });
   if (!isBucketLocation(to) && dataFolder !== '' && isWithin(dataFolder, place.store.name))
-    throw invalidConfig('backups', 'must not be within the data folder, since it would be lost together with that folder');
+    throw invalidConfig(
+      'backups',
+      'must not be within the data folder, since it would be lost together with that folder',
+    );
   const [everyMs, keepDays] = [numberOf(options, 'everyMs'), numberOf(options, 'keepDays')];
   return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS };
 }

@@ -1,17 +1,5 @@
 import { invalidConfig, isError, isRecord, unauthorized } from '@flotilla/errors/internal';
-
-/** The keys of an S3-compatible bucket. */
-export interface BucketKeys {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  /** For temporary keys. */
-  readonly sessionToken?: string | undefined;
-  /** Default: the region in the host name of AWS or Backblaze, `auto` for R2, and otherwise `us-east-1`. */
-  readonly region?: string | undefined;
-}
-
-/** Keys, or a function for keys that expire. The function is called for every request, so it should cache the keys. */
-export type BucketCredentials = BucketKeys | (() => BucketKeys | Promise<BucketKeys>);
+import type { BucketCredentials, BucketKeys } from '@flotilla/protocol/internal';
 
 const NAMES: readonly string[] = ['accessKeyId', 'secretAccessKey', 'sessionToken', 'region'];
 const KEY = /^[!-~]{1,8192}$/;

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidConfig, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
+import type { BucketKeys } from '@flotilla/protocol/internal';
 import { printable } from '../log/printable.js';
-import type { BucketKeys } from './bucket-credentials.js';
 import { textOf } from './bucket-xml.js';
 
 /** An answer of a bucket's server that is not a success. */

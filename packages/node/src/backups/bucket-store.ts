@@ -1,8 +1,8 @@
 import type { ByteRange, Listing, ObjectStore, StoredObject } from '@flotilla/backups/internal';
 import { unexpectedResponse } from '@flotilla/errors/internal';
+import type { BucketCredentials } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BucketAddress } from './bucket-address.js';
-import type { BucketCredentials } from './bucket-credentials.js';
 import { type BucketAnswer, type BucketRequest, sendToBucket } from './bucket-request.js';
 import { elementsOf, textOf } from './bucket-xml.js';
 import { checkEntryCount, isPlainName, partsOf } from './object-paths.js';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import type { ObjectStore } from '@flotilla/backups/internal';
+import type { BucketCredentials } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Runtime } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { MOCK_KEYS, type MockBucket, mockBucket, refusal } from '../../test/mock-bucket.js';
 import { backupPlaceOf } from './backup-place.js';
 import { parseBucketAddress } from './bucket-address.js';
-import type { BucketCredentials } from './bucket-credentials.js';
 import { BucketStore } from './bucket-store.js';
 
 const { signal } = new AbortController();

@@ -68,7 +68,7 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
           throw error instanceof Error && 'syscall' in error ? storageError('write', path, error) : error;
         });
         const release = databases.get(name)?.runner.code.release;
-        const source = { path, baseline, scratch, setsTimers: release !== undefined && setsTimers(release) };
+        const source = { from: path, baseline, scratch, setsTimers: release !== undefined && setsTimers(release) };
         return (await copyFileToTenant(parts, key, source, {})).warning;
       } catch (error) {
         if (!isFlotillaError(error, 'InvalidArgument')) throw error;

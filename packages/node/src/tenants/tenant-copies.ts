@@ -5,11 +5,11 @@ import { dirname, join } from 'node:path';
 import { toHex } from '@flotilla/bytes';
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { aborted, invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { aborted, invalidArgument, reasonOf } from '@flotilla/errors/internal';
 import { backupParts } from '@flotilla/kv/internal/backup';
 import type { RestoreReport } from '@flotilla/machine';
-import { BACKUP_MAGIC } from '@flotilla/protocol/internal';
+import { BACKUP_MAGIC, type RestoreProgress } from '@flotilla/protocol/internal';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';
 import {
   checkTenantKey,
@@ -24,6 +24,7 @@ import {
   timerWarning,
 } from '@flotilla/tenants/internal';
 import { gunzipped } from '../files/gunzipped.js';
+import { type ChosenPoint, lastCompleteText } from '../restore/chosen-point.js';
 
 /**
  * How a database begins, and the two bytes that are 1 if it needs no WAL (sqlite.org/fileformat2.html, section 1.3).
@@ -76,9 +77,9 @@ async function receive(parts: CallerParts, key: string, file: FileHandle, option
   throw invalidArgument('key', `${tenantName(key)} does not exist`);
 }
 
-/** A SQLite file, or a backup. */
 export interface TenantSource {
-  readonly path: string;
+  /** The path of a SQLite file or of a backup file, or a point of automatic backups. */
+  readonly from: string | ChosenPoint;
   readonly baseline: number;
   /** For a backup: the key of the tenant in it, if that is another one. */
   readonly sourceKey?: string | undefined;
@@ -86,6 +87,8 @@ export interface TenantSource {
   readonly scratch: string;
   /** Whether its database is known to set timers. */
   readonly setsTimers: boolean;
+  /** Called while a point is read. */
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
 }
 
 /** A tenant that was copied in. */
@@ -104,8 +107,9 @@ export async function copyFileToTenant(
   source: TenantSource,
   options: InstanceOptions,
 ): Promise<CopiedIn> {
-  const { path, sourceKey, scratch } = source;
-  if (!(await onFile('read', path, () => isBackup(path)))) {
+  const { from, sourceKey, scratch } = source;
+  const path = typeof from === 'string' ? from : from.name;
+  if (typeof from === 'string' && !(await onFile('read', path, () => isBackup(path)))) {
     if (sourceKey !== undefined)
       throw invalidArgument('sourceKey', `it names a tenant in a backup, and ${path} is none`);
     const warning = await timerWarning(parts.client, key, source.setsTimers);
@@ -116,18 +120,19 @@ export async function copyFileToTenant(
   }
   const wanted = sourceKey === undefined ? key : checkTenantKey(sourceKey, databaseOf(key));
   const extracted = join(scratch, `flotilla-tenant-${toHex(parts.runtime.randomBytes(8))}`);
+  const onProgress = (doneBytes: number, totalBytes: number): void =>
+    source.onProgress?.({ stage: 'reading', doneBytes, totalBytes });
+  const chunks =
+    typeof from === 'string'
+      ? gunzipped(chunksOf(path, options.signal), path)
+      : from.bytes({ tenant: wanted, onProgress });
   try {
     const found = await onFile('write', extracted, () =>
       withFile(extracted, 'wx', async (file) => {
-        const tenant = await extractTenant(
-          backupParts(gunzipped(chunksOf(path, options.signal), path), path),
-          path,
-          wanted,
-          {
-            write: (position, bytes) => writeAll(file, position, bytes),
-            resize: (size) => file.truncate(size),
-          },
-        );
+        const tenant = await extractTenant(backupParts(chunks, path), path, wanted, {
+          write: (position, bytes) => writeAll(file, position, bytes),
+          resize: (size) => file.truncate(size),
+        });
         await writeAll(file, NO_WAL.position, NO_WAL.bytes);
         return tenant;
       }),
@@ -137,6 +142,10 @@ export async function copyFileToTenant(
       ...(await restoreFromBackup(parts, key, { ...found, file, isTrialCopy: wanted !== key }, options)),
     }));
   } catch (error) {
+    if (isFlotillaError(error, 'StorageCorrupt') && typeof from !== 'string' && !from.facts.isComplete) {
+      const message = `${reasonOf(error)}. ${lastCompleteText(from.facts)}`;
+      throw new FlotillaError('StorageCorrupt', { message, details: error.details });
+    }
     if (!isFlotillaError(error, 'InvalidArgument') || !error.message.includes(extracted)) throw error;
     throw invalidArgument('path', error.details.reason.replaceAll(extracted, `the tenant in ${path}`));
   } finally {

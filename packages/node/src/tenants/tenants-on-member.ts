@@ -7,6 +7,7 @@ import {
   checkOptionNames,
   checkOptions,
   DURATION,
+  FUNCTION,
   oneOf,
   PATH,
   type Rules,
@@ -18,6 +19,7 @@ import type { TenantCopies } from '@flotilla/machine';
 import { checkTenantKey, ownTenants, setsTimers, vacuumTenant } from '@flotilla/tenants/internal';
 import type { EmbeddedServer } from '../embedded/embedded-server.js';
 import { parsePath } from '../files/parse-path.js';
+import { choosePoint, fileAt, LOCATION, POINT_OPTION_NAMES } from '../restore/chosen-point.js';
 import type { StartedNode } from '../server/start-node.js';
 import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 
@@ -54,7 +56,8 @@ export function tenantsOnMember(
     },
     copyTo: (path, given = {}) =>
       gate.run(async () => {
-        checkCopy(path, given, { consistency: oneOf('linearizable', 'stale', 'local') });
+        check('path', path, PATH);
+        checkCopy(given, { consistency: oneOf('linearizable', 'stale', 'local') });
         const { key, ...wait } = given;
         const target = resolve(parsePath(path, 'path'));
         await copyTenantToFile(callerPartsOf(await client(wait)), checkTenantKey(key, name), target, wait);
@@ -67,30 +70,36 @@ export function tenantsOnMember(
       }),
     copyFrom: (path, given = {}) =>
       gate.run(async () => {
-        checkCopy(path, given, { baseline: WHOLE, sourceKey: TEXT });
-        const { key, baseline = 0, sourceKey, ...wait } = given;
+        check('path', path, LOCATION);
+        checkCopy(given, { baseline: WHOLE, sourceKey: TEXT, onProgress: FUNCTION }, POINT_OPTION_NAMES);
+        const { key, baseline = 0, sourceKey, onProgress, at, cluster, credentials, encryptionKey, ...wait } = given;
+        const choice = { at, cluster, credentials, encryptionKey };
         await untilAccepted(wait);
+        const connected = await client(wait);
+        const context = { signal: wait.signal, preferredCluster: connected.clusterId };
+        const from = (await fileAt(path, choice)) ?? (await choosePoint(path, choice, context));
         const source = {
-          path: resolve(parsePath(path, 'path')),
+          from,
+          onProgress,
           baseline,
           sourceKey,
           scratch: files.scratch,
           setsTimers: setsTimers(database.runner.code.release),
         };
         const { warning, report } = await copyFileToTenant(
-          callerPartsOf(await client(wait)),
+          callerPartsOf(connected),
           checkTenantKey(key, name),
           source,
           wait,
         );
         if (warning !== undefined) process.emitWarning(warning, { code: 'FLOTILLA_TIMERS' });
-        return report;
+        return report === undefined || typeof from === 'string' ? report : { ...report, point: from.facts };
       }),
   };
 }
 
-function checkCopy(path: string, options: object, rules: Rules): void {
-  check('path', path, PATH);
-  checkOptionNames(options, ['key', ...Object.keys(WAIT_RULES), ...Object.keys(rules)]);
+/** @param others The options that are checked where they are read */
+function checkCopy(options: object, rules: Rules, others: readonly string[] = []): void {
+  checkOptionNames(options, ['key', ...Object.keys(WAIT_RULES), ...Object.keys(rules), ...others]);
   checkOptions(options, { ...WAIT_RULES, ...rules });
 }

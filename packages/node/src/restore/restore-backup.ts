@@ -1,27 +1,32 @@
 import { join } from 'node:path';
-import { restoreCluster } from '@flotilla/cluster/internal';
-import { aborted } from '@flotilla/errors/internal';
+import { restoreCluster, SERVERS_MAX } from '@flotilla/cluster/internal';
+import { aborted, invalidArgument } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
 import {
   type BackupContent,
   type BackupPart,
   type BackupParts,
   inspectBackup,
+  quotaBounds,
   restoredGroups,
   restoredLevel,
 } from '@flotilla/kv/internal/backup';
-import { markNewFolder } from '@flotilla/node/internal';
+import type { RestoreProgress } from '@flotilla/protocol/internal';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { restoredTenants } from '@flotilla/tenants/internal';
+import { markNewFolder } from '../server/folder-kind.js';
 import { BackupInput } from './backup-input.js';
+import type { ChosenPoint } from './chosen-point.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
 
 /** Options for `restoreBackup`. */
 export interface RestoreBackupOptions {
-  /** `-` is standard input. */
-  readonly file: string;
+  /** A file, `-` for standard input, or a point. */
+  readonly source: string | ChosenPoint;
   /** An absolute path. Created if missing; must be empty. */
   readonly dataFolder: string;
   /** Addresses of servers that each get a share, in `dataFolder/1`, `dataFolder/2` and so on. */
@@ -30,14 +35,17 @@ export interface RestoreBackupOptions {
   readonly nodeName?: string | undefined;
   /** Default: as in the backup. */
   readonly replicationFactor?: number | undefined;
-  /** Memory that the data of each server may take. */
-  readonly quotaBytes: number;
+  /** Memory that the data of each server may take (default: by the memory of this computer; 0: no quota). */
+  readonly quotaBytes?: number | undefined;
   /** The original cluster is permanently lost, and its clients continue with the restored one. */
-  readonly replacesCluster: boolean;
+  readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait. Neither they nor their `done` and `failed` commands will run. */
-  readonly dropEffects?: boolean;
+  readonly dropEffects?: boolean | undefined;
   readonly runtime: Pick<Runtime, 'randomBytes' | 'wallClock'>;
-  /** Called when the backup is checked and writing begins. Its signal undoes the restore. */
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
+  /** Undoes the restore. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when the backup is checked and writing begins. Its signal takes the place of `signal`. */
   readonly interruption?: () => AbortSignal;
 }
 
@@ -67,10 +75,16 @@ const CLOCK_SKEW_MS = 60_000;
  * and measure it, then to write it. A failure leaves nothing behind.
  */
 export async function restoreBackup(options: RestoreBackupOptions): Promise<Restored> {
-  const { file, dataFolder, nodeName, runtime } = options;
-  await using input = await BackupInput.open(file);
+  const { dataFolder, nodeName, runtime, signal } = options;
+  const addresses = options.servers && checkedAddresses(options.servers);
+  await using input = await BackupInput.open(options.source);
+  const read = (stage: RestoreProgress['stage'], spoolFolder?: string): BackupParts =>
+    input.parts((doneBytes, totalBytes) => {
+      checkNotAborted(signal);
+      options.onProgress?.({ stage, doneBytes, totalBytes });
+    }, spoolFolder);
   await using folders = new RestoreFolders();
-  const places = options.servers?.map((address, at) => {
+  const places = addresses?.map((address, at) => {
     return { nodeId: at + 1, address, dataFolder: join(dataFolder, String(at + 1)) };
   }) ?? [{ nodeId: options.nodeId ?? 1, address: undefined, dataFolder }];
   const nodes = [];
@@ -79,11 +93,12 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   }
   const now = runtime.wallClock();
   const work = new WaitingWork();
-  const whole = await inspectBackup(work.counted(input.parts(dataFolder)), now);
+  const whole = await inspectBackup(work.counted(read('reading', dataFolder)), now);
   const dropsAny = options.dropEffects === true && work.counts.waitingEffects > 0;
-  const parts = (): BackupParts => (dropsAny ? work.withoutEffects(input.parts()) : input.parts());
+  const parts = (stage: RestoreProgress['stage']): BackupParts =>
+    dropsAny ? work.withoutEffects(read(stage)) : read(stage);
   // The shares and the report must not count what is dropped, which takes one more pass.
-  const content = dropsAny ? await inspectBackup(parts(), now) : whole;
+  const content = dropsAny ? await inspectBackup(parts('reading'), now) : whole;
   const { head, groups } = content;
   const replicationFactor = options.replicationFactor ?? head.replicationFactor;
   const shares = planShares(
@@ -96,7 +111,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     {
       servers: places.length,
       replicationFactor,
-      quotaBytes: options.quotaBytes,
+      quotaBytes: (options.quotaBytes ?? localQuota('memory')) || Infinity,
     },
   );
   const kind = head.hasDatabases === true ? 'databases' : head.hasTenants === true ? 'tenants' : 'stores';
@@ -113,7 +128,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     access: content.access,
     vshards: head.vshards,
     keyspaces: head.keyspaces,
-    groups: restoredGroups(abortable(parts(), options.interruption?.()), {
+    groups: restoredGroups(abortable(parts('writing'), options.interruption?.() ?? signal), {
       content,
       nowMs: now,
       floor,
@@ -122,7 +137,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     }),
     level: restoredLevel(content),
     ...(nodeName === undefined ? {} : { nodeName }),
-    ...(options.replacesCluster ? { replaces: head.clusterId } : {}),
+    ...(options.replacesCluster === true ? { replaces: head.clusterId } : {}),
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
@@ -134,7 +149,27 @@ async function* abortable(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<BackupPart, void, undefined> {
   for await (const part of parts) {
-    if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
+    checkNotAborted(signal);
     yield part;
   }
+}
+
+function checkNotAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
+}
+
+/** @throws InvalidArgument */
+function checkedAddresses(servers: readonly string[]): string[] {
+  if (servers.length < 1 || servers.length > SERVERS_MAX) {
+    throw invalidArgument('servers', `--servers takes 1 to ${SERVERS_MAX} addresses, got ${servers.length}`);
+  }
+  const addresses = servers.map((address) => canonicalAddress(address.trim()));
+  const twice = addresses.find((address, at) => addresses.indexOf(address) !== at);
+  if (twice !== undefined) throw invalidArgument('servers', `--servers names ${twice} twice`);
+  return addresses;
+}
+
+/** The quota that a server would have in place of this process, in bytes. */
+export function localQuota(name: 'heap' | 'memory'): number {
+  return quotaBounds(systemRuntime.memory?.(), undefined).find(({ quota }) => quota === name)?.limit ?? Infinity;
 }

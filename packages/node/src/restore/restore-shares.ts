@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type PairCount, restoredMemory, sum } from '@flotilla/kv/internal/backup';
 import { votersAtRest } from '@flotilla/routing/internal';
-import { byteSize } from '../output/numbers.js';
+import { byteSize } from '../log/byte-size.js';
 
 /** The groups that one server is restored with, and the memory that they take there; an estimate. */
 export interface Share {

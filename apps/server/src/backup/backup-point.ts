@@ -1,0 +1,110 @@
+// How commands choose a point of automatic backups, and what they say about it.
+import { BACKUP_VARIABLES, denoHere, PATH_HOST, type PathHost } from '@flotilla/node/internal';
+import {
+  backupAccessFromEnvironment,
+  choosePoint,
+  type ChosenPoint,
+  fileAt,
+  lastCompleteText,
+  parseTime,
+  zonedText,
+} from '@flotilla/node/internal/server';
+import type { BackupAccess, BackupPoint, RestoreProgress } from '@flotilla/protocol/internal';
+import type { Command } from 'commander';
+import { interruption } from '../cli/connection.js';
+import { visibleEnvironment } from '../config/environment.js';
+import { byteSize } from '../output/numbers.js';
+import { errorLine, warn } from '../output/print.js';
+import { progressCounter } from '../output/progress.js';
+
+/** The options that `withPointOptions` adds. */
+export interface PointOptions {
+  readonly at?: string;
+  readonly cluster?: string;
+  readonly json?: boolean;
+}
+
+export const PLACE_HELP = 'the folder or the URL of automatic backups';
+export const SECRETS_HELP: string = `
+The keys of a bucket are read from ${BACKUP_VARIABLES.accessKeyId} and ${BACKUP_VARIABLES.secretAccessKey},
+and if needed from ${BACKUP_VARIABLES.sessionToken} and ${BACKUP_VARIABLES.region}.
+Encrypted backups need ${BACKUP_VARIABLES.encryptionKey}.`;
+
+/** The command line has warned about the path already. */
+const SILENT_HOST: PathHost = { ...PATH_HOST, warn: () => undefined };
+
+export function withPointOptions(command: Command): Command {
+  return command
+    .option('--at <time>', 'take the last point up to this time, such as 2027-01-03T14:04Z, 14:04 or "10 minutes ago"')
+    .option('--cluster <id>', 'the cluster whose point to take, if several have written there')
+    .addHelpText('after', SECRETS_HELP);
+}
+
+export function accessFromEnvironment(): BackupAccess {
+  return backupAccessFromEnvironment(visibleEnvironment(process.env, Object.values(BACKUP_VARIABLES), denoHere()));
+}
+
+/** The name of a file as it was given, or the chosen point of a folder or a bucket. */
+export async function openSource(
+  location: string,
+  { at, cluster, json }: PointOptions,
+  preferredCluster?: string,
+): Promise<string | ChosenPoint> {
+  if ((await fileAt(location, { at, cluster }, SILENT_HOST)) !== undefined) return location;
+  // The search may fail because of the zone, so the zone is named first.
+  if (at !== undefined && json !== true) explainTime(at);
+  const choice = { at, cluster, ...accessFromEnvironment() };
+  return await choosePoint(location, choice, { signal: interruption(), preferredCluster });
+}
+
+function explainTime(at: string): void {
+  const { ms, assumedZone } = parseTime(at, Date.now());
+  if (assumedZone !== undefined) {
+    errorLine(`flotilla: --at names no time zone, so ${assumedZone} is assumed: ${timeText(ms, assumedZone)}`);
+  }
+  if (ms > Date.now()) warn(`--at is in the future (${timeText(ms)}), so the newest point is taken`);
+}
+
+/** The time in UTC, and in another zone if one is given. */
+export function timeText(ms: number, zone?: string): string {
+  return `${new Date(ms).toJSON()}${zone === undefined || zone === 'UTC' ? '' : ` (${zonedText(ms, zone)})`}`;
+}
+
+/** The lines that name a point; none for a file. */
+export function pointLines(source: string | ChosenPoint): string[] {
+  if (typeof source === 'string') return [];
+  const { cluster, timeMs, assumedZone, isComplete } = source.facts;
+  return [
+    `Point of ${timeText(timeMs, assumedZone)}, of cluster ${cluster}`,
+    ...(isComplete ? [] : [`It lacks tenants, which backup inspect lists. ${lastCompleteText(source.facts)}.`]),
+  ];
+}
+
+/** The field `point` of `--json`; nothing for a file. */
+export function pointJson(source: string | ChosenPoint): { readonly point?: object } {
+  return typeof source === 'string' ? {} : { point: factsJson(source.facts) };
+}
+
+function factsJson({ cluster, timeMs, isComplete, lastCompleteMs, assumedZone }: BackupPoint): object {
+  const time = new Date(timeMs).toJSON();
+  return {
+    cluster,
+    time,
+    timeMs,
+    isComplete,
+    lastCompleteMs: lastCompleteMs ?? null,
+    assumedZone: assumedZone ?? null,
+  };
+}
+
+/** Runs work on a source, and shows the progress if the source is a point. */
+export async function withPointProgress<T>(
+  source: string | ChosenPoint,
+  { json }: PointOptions,
+  work: (onProgress: (progress: RestoreProgress) => void) => Promise<T>,
+): Promise<T> {
+  using counter = progressCounter(typeof source !== 'string' && json !== true);
+  return await work(({ stage, doneBytes, totalBytes = doneBytes }) =>
+    counter.show(`${byteSize(doneBytes)} of ${byteSize(totalBytes)} ${stage === 'reading' ? 'read' : 'written'}`),
+  );
+}

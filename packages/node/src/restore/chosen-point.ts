@@ -1,0 +1,93 @@
+import { stat } from 'node:fs/promises';
+import { type BackupPlace, openPoint, type RestorePoint } from '@flotilla/backups/internal';
+import type { Rule } from '@flotilla/errors';
+import { check, invalidArgument } from '@flotilla/errors/internal';
+import type { BackupPoint, PointChoice } from '@flotilla/protocol/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { codeOf } from '@flotilla/storage-node/internal';
+import { backupPlaceOf, isBucketLocation, pathOfLocation } from '../backups/backup-place.js';
+import { parseTime } from '../backups/typed-time.js';
+import type { PathHost } from '../files/parse-path.js';
+import { openError } from './file-errors.js';
+
+/** A point of automatic backups whose index has been read. */
+export interface ChosenPoint {
+  /** For messages. */
+  readonly name: string;
+  readonly facts: BackupPoint;
+  readonly isInBucket: boolean;
+  readonly bytes: RestorePoint['bytes'];
+}
+
+/** Options for `choosePoint`. */
+export interface PointContext {
+  /** It also ends the reading of the point. */
+  readonly signal?: AbortSignal | undefined;
+  /** The cluster that is meant if several have written there. */
+  readonly preferredCluster?: string | undefined;
+  /** The place of this member's own backups. Its secrets are the default if the location is the same. */
+  readonly ownPlace?: BackupPlace | undefined;
+}
+
+export const POINT_OPTION_NAMES: readonly string[] = ['at', 'cluster', 'credentials', 'encryptionKey'];
+export const LOCATION: Rule = {
+  must: 'be a path or a URL',
+  holds: (value) => value instanceof URL || (typeof value === 'string' && value !== ''),
+};
+const CLUSTER: Rule = {
+  must: 'be the id of a cluster or its beginning, in 1 to 100 characters',
+  holds: (value) => typeof value === 'string' && value.length >= 1 && value.length <= 100,
+};
+
+/**
+ * The path of the file that a location names, or undefined if it names a folder or a bucket.
+ *
+ * @throws {FlotillaError} InvalidArgument if the choice asks for a point of a file
+ */
+export async function fileAt(
+  location: string | URL,
+  { at, cluster }: PointChoice,
+  host?: PathHost,
+): Promise<string | undefined> {
+  if (isBucketLocation(location)) return undefined;
+  const path = location === '-' ? location : pathOfLocation(String(location), 'path', host);
+  const isPointWanted = at !== undefined || cluster !== undefined;
+  const found =
+    path === '-'
+      ? undefined
+      : await stat(path).catch((error: unknown) => {
+          if (isPointWanted && codeOf(error) !== 'ENOENT') throw openError('read', path, error);
+        });
+  if (found?.isDirectory() === true) return undefined;
+  if (!isPointWanted) return path;
+  const option = at === undefined ? 'cluster' : 'at';
+  const problem = found === undefined ? 'is not a folder' : 'is a file, which has only one moment of one cluster';
+  const advice = `Leave out --${option} (the option ${option}), or give the folder or the bucket of automatic backups`;
+  throw invalidArgument(option, `${path} ${problem}. ${advice}`);
+}
+
+/** Opens the point that a choice names. @throws {FlotillaError} InvalidArgument, InvalidConfig, StorageCorrupt */
+export async function choosePoint(
+  location: string | URL,
+  { at, cluster, credentials, encryptionKey }: PointChoice,
+  { signal = new AbortController().signal, preferredCluster, ownPlace }: PointContext,
+): Promise<ChosenPoint> {
+  const nowMs = systemRuntime.wallClock();
+  const time = at === undefined ? undefined : parseTime(at, nowMs);
+  if (cluster !== undefined) check('cluster', cluster, CLUSTER);
+  const place = backupPlaceOf(location, { credentials, encryptionKey }, ownPlace);
+  const point = await openPoint(place, { atMs: time?.ms, cluster, preferredCluster, nowMs, signal });
+  const { timeMs, isComplete, lastCompleteMs } = point;
+  return {
+    name: `${place.store.name} at ${new Date(timeMs).toJSON()}`,
+    facts: { cluster: point.cluster, timeMs, isComplete, lastCompleteMs, assumedZone: time?.assumedZone },
+    isInBucket: isBucketLocation(location),
+    bytes: (options) => point.bytes(options),
+  };
+}
+
+/** What to do about a point that lacks a tenant. */
+export function lastCompleteText({ lastCompleteMs }: BackupPoint): string {
+  if (lastCompleteMs === undefined) return 'No earlier point is complete';
+  return `The last complete point is from ${new Date(lastCompleteMs).toJSON()}`;
+}

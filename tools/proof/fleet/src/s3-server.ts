@@ -72,8 +72,11 @@ export async function startS3Server(): Promise<S3Server> {
     );
   try {
     await server.until('SeaweedFS creates a bucket', () => succeeds('', { method: 'PUT' }));
-    await server.until('SeaweedFS stores an object', () => succeeds('probe', { method: 'PUT', body: 'probe' }));
-    await server.until('SeaweedFS deletes an object', () => succeeds('probe', { method: 'DELETE' }));
+    // It may accept one object at once, and then takes 13 s to create its volumes.
+    for (const name of ['first', 'second']) {
+      await server.until('SeaweedFS stores an object', () => succeeds(name, { method: 'PUT', body: name }));
+      await server.until('SeaweedFS deletes an object', () => succeeds(name, { method: 'DELETE' }));
+    }
     return s3;
   } catch (error) {
     await s3[Symbol.asyncDispose]();
@@ -88,6 +91,8 @@ function argumentsOf(folder: string, ports: readonly number[]): string[] {
     '-ip=127.0.0.1',
     '-ip.bind=127.0.0.1',
     '-master.telemetry=false',
+    // Without an election, it is ready 6 s earlier.
+    '-master.peers=none',
     '-master.volumeSizeLimitMB=1024',
     '-volume.max=30',
     `-filer.localSocket=${folder}/filer.sock`,

@@ -1,5 +1,6 @@
 import { FRESH_CLIENTS } from './applications/fresh-clients-command.js';
 import { ROUND_TRIPS } from './applications/round-trips-command.js';
+import { AUTOMATIC_BACKUPS } from './backups/automatic-backups-command.js';
 import { CORE } from './core/core-command.js';
 import { CROWD } from './crowd/crowd-command.js';
 import { ADDS, EXPIRY } from './everyday/everyday-command.js';
@@ -56,6 +57,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   SNAPSHOT,
   RESTART,
   BACKUP,
+  AUTOMATIC_BACKUPS,
   SQLITE,
   TENANTS,
   DURABLE_OBJECTS,

@@ -24,7 +24,7 @@ export { kvRevisionOf, openingPutEntries } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
 export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
-export { databaseSubject } from './subjects/database-subject.js';
+export { automaticBackupSubject, databaseSubject } from './subjects/database-subject.js';
 export { deploySubject, mistakeSubject } from './subjects/deploy-subject.js';
 export { diskSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';

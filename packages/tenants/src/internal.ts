@@ -71,7 +71,7 @@ export { vacuumTenant } from './admin/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './admin/tenant-facts.js';
 
 // Backups and recovery.
-export { askForPages, COPY_ATTEMPTS_MAX, type GroupOfMoment } from './backup/moment-pages.js';
+export { askForPages, COPY_ATTEMPTS_MAX, type GroupOfMoment, type OwnPages } from './backup/moment-pages.js';
 export { type Read, readAhead } from './backup/read-ahead.js';
 export { HASH_BYTES } from './format/kept-pages.js';
 export { STEP_PAGES } from './healing/file-reading.js';

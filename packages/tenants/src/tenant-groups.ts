@@ -4,6 +4,7 @@ import { extensibleOf } from '@flotilla/kv/internal/endpoint';
 import { dispatcherOf } from '@flotilla/machine/internal';
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
+import type { OwnPages } from './backup/moment-pages.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import type { TenantOptions } from './member-tenants.js';
 import { Replicas } from './replica/replicas.js';
@@ -20,6 +21,7 @@ export interface KeptTenants {
   readonly readiness: () => ReadinessCheck;
   /** The size of a replica's folder, without a look at its files. Undefined while it is not open. */
   readonly diskBytesOf: (group: number) => number | undefined;
+  readonly ownPages: OwnPages;
 }
 
 /** For a cluster of tenants alone. Each command gives a record a new version, and nobody watches those. */
@@ -53,6 +55,7 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
     replicas,
     accepted: handler.accepted,
     readiness: () => readinessOf(handler.started),
+    ownPages: async (group, question) => await handler.started?.pages.answerIfHere(group, question),
     diskBytesOf(group) {
       const replica = replicas.find(group);
       // The checkpoint has the store.

@@ -2,6 +2,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { linkedAbort, pause } from '@flotilla/client/internal';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { OwnPages } from '@flotilla/tenants/internal';
 import { type BackupRecord, HeldRecord, lockForWriting, readRecord } from './backup-record.js';
 import { BackupRuns } from './backup-runs.js';
 import type { BackupSettings, BackupsReport, LogBackups } from './backup-settings.js';
@@ -16,6 +17,7 @@ const WATCH_MS = 30_000;
 export interface BackupHost {
   /** Resolves when the member belongs to a cluster. */
   readonly member: (signal: AbortSignal) => Promise<{ readonly client: FlotillaClient; readonly nodeId: number }>;
+  readonly ownPages: OwnPages;
   readonly runtime: Runtime;
   /** The release of the member. */
   readonly software: string;
@@ -77,7 +79,7 @@ export class AutomaticBackups {
 
   /** A failed run gives up the lock, since another member may reach the store. */
   async #writeUnderLock(stop: AbortSignal): Promise<void> {
-    const [settings, { runtime, software, log }] = [this.#settings, this.#host];
+    const [settings, { runtime, log }] = [this.#settings, this.#host];
     const { everyMs } = settings;
     const { client, nodeId } = await this.#host.member(stop);
     const lock = await lockForWriting(client, stop);
@@ -85,7 +87,7 @@ export class AutomaticBackups {
     const { signal } = end;
     try {
       const record = (this.#held = new HeldRecord(await readRecord(client, signal), { client, lock, runtime, signal }));
-      const parts = { client, runtime, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId, software, log };
+      const parts = { ...this.#host, client, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId };
       const runs = new BackupRuns(parts);
       const { lastPoint } = record.current;
       // A new store gets its first point at once.

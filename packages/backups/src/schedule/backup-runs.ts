@@ -1,10 +1,9 @@
-import type { BackupContext } from '@flotilla/client/internal/backup';
 import { isFlotillaError } from '@flotilla/errors';
 import { byName, randomToken, seriesName } from '../format/object-names.js';
 import { type ListedIndex, listSeries, Series } from '../store/series.js';
 import { OpenSeries } from '../writer/open-series.js';
 import { RunOutput } from '../writer/run-output.js';
-import { writePoint } from '../writer/write-point.js';
+import { type PointContext, writePoint } from '../writer/write-point.js';
 import type { HeldRecord } from './backup-record.js';
 import { type BackupsReport, type BackupSettings, type LogBackups } from './backup-settings.js';
 import { type ClockReading, clockOffsetMs } from './clock-offset.js';
@@ -16,11 +15,10 @@ const INDEXES_MAX = 10_000;
 const CHECK_MS_MIN = 60_000;
 const NAMED_TENANTS_MAX = 3;
 
-export interface RunParts extends BackupContext {
+export interface RunParts extends Omit<PointContext, 'timeMs'> {
   readonly settings: BackupSettings;
   readonly record: HeldRecord;
   readonly nodeId: number;
-  readonly software: string;
   readonly log: LogBackups;
 }
 
@@ -134,7 +132,7 @@ export class BackupRuns {
     const startedAt = runtime.now();
     const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
     const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output);
-    const { index, lacks } = point;
+    const [{ index, lacks }, ms] = [point, Math.round(runtime.now() - startedAt)];
     const checkUntil = runtime.now() + Math.max(settings.everyMs, CHECK_MS_MIN);
     while (open.checkedPacks < open.packs && runtime.now() < checkUntil) await open.checkNextPack(signal);
     const [path, lacked] = [open.series.indexPath(index.name), lacks.slice(0, NAMED_TENANTS_MAX)];
@@ -144,7 +142,7 @@ export class BackupRuns {
       time: new Date(index.timeMs).toISOString(),
       objects,
       bytes,
-      ms: Math.round(runtime.now() - startedAt),
+      ms,
     };
     if (lacks.length > 0) return log('warn', 'backup.incomplete', { ...fields, lackedCount: lacks.length, lacked });
     log('info', 'backup.stored', fields);

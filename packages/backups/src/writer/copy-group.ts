@@ -1,6 +1,7 @@
 import { ByteWriter, equals } from '@flotilla/bytes';
 import type { BackupContext, MomentSource } from '@flotilla/client/internal/backup';
 import { type GroupAtMoment, toOneByteString, writeStoredPair } from '@flotilla/protocol/internal';
+import type { OwnPages } from '@flotilla/tenants/internal';
 import { COPY, copyPrefix, isCopyOf, RANGE, type RangeEntry, rangePrefix } from '../format/entries.js';
 import { type ListedTenant, tenantOfPair } from '../format/listed-tenant.js';
 import { changedStretches } from './changed-pairs.js';
@@ -10,6 +11,7 @@ import type { RunOutput } from './run-output.js';
 
 /** One attempt to copy a moment. */
 export interface Pass extends BackupContext {
+  readonly ownPages: OwnPages;
   readonly source: MomentSource;
   readonly output: RunOutput;
   readonly hasTenants: boolean;

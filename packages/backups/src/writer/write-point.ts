@@ -11,7 +11,7 @@ import {
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
 import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
-import { tenantName } from '@flotilla/tenants/internal';
+import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';
 import type { ListedTenant } from '../format/listed-tenant.js';
 import type { IndexName } from '../format/object-names.js';
@@ -28,6 +28,7 @@ const MOMENT_MS = { first: 5 * 60_000, max: 60 * 60_000 };
 const PASSES_MAX = 8;
 
 export interface PointContext extends BackupContext {
+  readonly ownPages: OwnPages;
   /** The release that writes it. */
   readonly software: string;
   /** The time in ms since 1970. If it errs, it is late. */

@@ -4,6 +4,7 @@ import type { ClusterNode } from '@flotilla/cluster';
 import type { Gateway } from '@flotilla/gateway';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
+import type { MemberFiles } from '../tenants/member-files.js';
 import { VERSION } from '../version.js';
 
 /** A stop waits so long for the release of the writer's lock. Otherwise the lock expires (ms). */
@@ -17,7 +18,7 @@ export interface MemberBackups extends AsyncDisposable {
 /** Does not wait for the store, or for the cluster. */
 export function startBackups(
   settings: BackupSettings,
-  { node, gateway }: { readonly node: ClusterNode; readonly gateway: Gateway },
+  { node, gateway, files }: { readonly node: ClusterNode; readonly gateway: Gateway; readonly files: MemberFiles },
   { runtime, logger }: ServerLifecycle,
 ): MemberBackups {
   const backups = new AutomaticBackups(settings, {
@@ -25,6 +26,7 @@ export function startBackups(
       await node.whenReady(signal);
       return { client: await gateway.client({ signal }), nodeId: node.nodeId };
     },
+    ownPages: async (group, question) => await files.kept?.ownPages(group, question),
     runtime,
     software: VERSION,
     log: (level, event, fields) => logger[level](event, fields),

@@ -193,7 +193,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
   files.opened(gateway);
-  if (config.backups !== undefined) backups = stack.use(startBackups(config.backups, { node, gateway }, lifecycle));
+  if (config.backups !== undefined)
+    backups = stack.use(startBackups(config.backups, { node, gateway, files }, lifecycle));
   const kept = stack.move();
   const { snapshots } = storage;
   return {

@@ -4,6 +4,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { writeTenants } from '@flotilla/tenants/internal';
+import type { StoredPoints } from '../backups/stored-points.js';
 import { violated } from '../invariants/invariant.js';
 import type { Workload, WorkloadContext } from './subject.js';
 import { TransferHistory } from './transfer-history.js';
@@ -40,6 +41,8 @@ interface TakenBackup {
   readonly chunks: readonly Uint8Array[];
   /** By the clock of the history. */
   readonly begunAt: number;
+  /** Of an automatic backup: it must have no transfer that began later. */
+  readonly timeMs?: number;
 }
 
 /** Clients move money while another takes backups. Each is restored, and must show one moment. */
@@ -48,7 +51,12 @@ export class BackupWorkload implements Workload {
   readonly undecided = 0;
   readonly #context: WorkloadContext;
   readonly #bank: Bank;
+  readonly #points: StoredPoints | undefined;
   readonly #runtime: Runtime;
+  /** By transfer, the wall clock at its beginning. */
+  readonly #begunAtMs = new Map<number, number>();
+  /** By the clock of the history: the last automatic backup began after this. */
+  #probedAt = 0;
   readonly #history = new TransferHistory();
   readonly #backups: TakenBackup[] = [];
   /** The first one takes the backups. */
@@ -57,7 +65,9 @@ export class BackupWorkload implements Workload {
   #isStopped = false;
   #failure: Error | undefined;
 
-  constructor(context: WorkloadContext, bank: Bank) {
+  /** @param points Automatic backups, which take the place of those of the first client */
+  constructor(context: WorkloadContext, bank: Bank, points?: StoredPoints) {
+    this.#points = points;
     this.#bank = bank;
     this.#context = context;
     this.#runtime = context.cluster.world.createRuntime();
@@ -65,9 +75,12 @@ export class BackupWorkload implements Workload {
 
   async start(): Promise<void> {
     const { plan, prng } = this.#context;
-    await this.#connect('backup');
-    this.#repeat(prng.fork('backups'), BACKUP_PAUSE_MS_MAX, (own) =>
-      this.#backUp(own.pick(BLOCK_MS), { isUnderFaults: true }),
+    const first = await this.#connect('backup');
+    this.#points?.start();
+    this.#repeat(
+      prng.fork('backups'),
+      BACKUP_PAUSE_MS_MAX,
+      (own) => this.#points?.moveQueue(first, own) ?? this.#backUp(own.pick(BLOCK_MS), { isUnderFaults: true }),
     );
     for (let number = 1; number <= plan.clients; number++) {
       const client = await this.#connect(`client${number}`);
@@ -110,6 +123,7 @@ export class BackupWorkload implements Workload {
 
   async #transfer(client: FlotillaClient, prng: Prng): Promise<void> {
     const number = this.#history.begin();
+    this.#begunAtMs.set(number, this.#runtime.wallClock());
     await this.#bank.transfer(client, number, prng);
     this.#history.acknowledged(number);
   }
@@ -139,13 +153,15 @@ export class BackupWorkload implements Workload {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#points?.endFaults();
     await Promise.all(this.#loops);
   }
 
   /** Once the faults are over, a backup must succeed and be exact. */
   async probe(): Promise<void> {
     if (!this.#hasLevel) return;
-    await this.#backUp(0, { isUnderFaults: false });
+    this.#probedAt = this.#history.now;
+    await (this.#points?.nextPoint() ?? this.#backUp(0, { isUnderFaults: false }));
     const begunAt = this.#history.begin();
     this.#checkAccounts(
       await this.#bank.accountsOf(this.#clients[0] as FlotillaClient, this.#runtime),
@@ -156,16 +172,21 @@ export class BackupWorkload implements Workload {
 
   async check(): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
+    await this.#points?.stop();
+    const points = (await this.#points?.check()) ?? [];
+    for (const point of points) this.#backups.push({ ...point, begunAt: point === points.at(-1) ? this.#probedAt : 0 });
     await Promise.all(this.#backups.map((backup, at) => this.#checkRestored(backup, `backup ${at + 1}`)));
   }
 
-  async #checkRestored({ chunks, begunAt }: TakenBackup, name: string): Promise<void> {
+  async #checkRestored({ chunks, begunAt, timeMs = Infinity }: TakenBackup, name: string): Promise<void> {
     const [bank, runtime] = [this.#bank, this.#runtime];
-    this.#checkAccounts(
-      await bank.withRestored(chunks, runtime, (client) => bank.accountsOf(client, runtime)),
-      begunAt,
-      name,
-    );
+    const accounts = await bank.withRestored(chunks, runtime, (client) => bank.accountsOf(client, runtime));
+    this.#checkAccounts(accounts, begunAt, name);
+    const late = accounts
+      .flatMap(({ transfers }) => transfers)
+      .find((number) => (this.#begunAtMs.get(number) ?? 0) > timeMs);
+    if (late !== undefined)
+      violated('backup', `${name} has transfer ${late}, which began after the time of that point`);
   }
 
   #checkAccounts(accounts: readonly Account[], begunAt: number, name: string): void {
@@ -178,6 +199,7 @@ export class BackupWorkload implements Workload {
   }
 
   async close(): Promise<void> {
+    await this.#points?.stop();
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 }

@@ -1,17 +1,27 @@
 import { type MachinesByName, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import type { Gateway } from '@flotilla/gateway';
 import { type DatabaseCode, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
+import { StoredPoints } from '../backups/stored-points.js';
 import { DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
 import { BackupWorkload, type Bank } from './backup-workload.js';
 import { withRestoredCopy } from './restored-copy.js';
-import type { Subject } from './subject.js';
+import type { Subject, WorkloadContext } from './subject.js';
 
 /** Members that the faults restart get later releases. */
 const [DEPLOYS, STARTS_PER_DEPLOY] = [2, 6];
 
 /** Keys, a lock, a typed machine and two databases in one cluster, with backups and deploys. It needs Node or Deno. */
-export async function databaseSubject(): Promise<Subject> {
+export function databaseSubject(): Promise<Subject> {
+  return mixedBankWith(() => undefined);
+}
+
+/** The same with automatic backups, whose store fails and whose writers crash. Every listed point is restored. */
+export function automaticBackupSubject(): Promise<Subject> {
+  return mixedBankWith((context) => new StoredPoints(context));
+}
+
+async function mixedBankWith(pointsOf: (context: WorkloadContext) => StoredPoints | undefined): Promise<Subject> {
   const engine = await loadEngine();
   let starts = 0;
   const nextRelease = (): MachinesByName =>
@@ -24,7 +34,7 @@ export async function databaseSubject(): Promise<Subject> {
     },
     workload(context) {
       starts = 0;
-      return new BackupWorkload(context, { ...MIXED_BANK, withRestored: restoringWith(engine) });
+      return new BackupWorkload(context, { ...MIXED_BANK, withRestored: restoringWith(engine) }, pointsOf(context));
     },
   };
 }

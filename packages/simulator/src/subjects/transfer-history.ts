@@ -3,6 +3,10 @@ export class TransferHistory {
   #begun = 0;
   readonly #acknowledgedAt = new Map<number, number>();
 
+  get now(): number {
+    return this.#begun;
+  }
+
   /** Returns the number of a new transfer or backup, which is also the time of its beginning. */
   begin(): number {
     return ++this.#begun;

@@ -17,10 +17,13 @@ const PAUSE_MS = 100;
 /** A copy whose pages do not match its record begins again so often, which is more than a group has replicas. */
 export const COPY_ATTEMPTS_MAX = 12;
 
+/** The answer of this member's own replica, which needs no network. Undefined if the leader must be asked. */
+export type OwnPages = (group: number, question: PagesQuestion) => Promise<PagesAnswer | undefined>;
+
 export type GroupOfMoment = Pick<
   GroupWithTenants,
   'client' | 'runtime' | 'signal' | 'timeoutMs' | 'group' | 'revision' | 'renewMoment'
->;
+> & { readonly ownPages?: OwnPages | undefined };
 
 /**
  * Asks for a part of the version that a tenant had at the moment of a backup. Resolves to at least one page or hash, or
@@ -32,14 +35,17 @@ export async function askForPages(
   group: GroupOfMoment,
   question: PagesQuestion,
 ): Promise<Extract<PagesAnswer, { kind: 'pages' }> | undefined> {
-  const { client, runtime, signal, timeoutMs } = group;
-  const call = { name: READ_KEPT_PAGES, args: encode(PAGES_QUESTION, question) };
-  for (; ; await delay(runtime, PAUSE_MS, signal)) {
+  for (; ; await delay(group.runtime, PAUSE_MS, group.signal)) {
     group.renewMoment?.();
-    const bytes = await sendAdminRequest(callerPartsOf(client), 'query', question.key, call, { signal, timeoutMs });
-    const answer = decode(PAGES_ANSWER, bytes as Uint8Array, malformed('pages for a backup'));
+    const answer = (await group.ownPages?.(group.group, question)) ?? (await askLeader(group, question));
     if (answer.kind === 'lost') throw momentLost(group.group, group.revision);
     if (answer.kind === 'damaged') return undefined;
     if (answer.bytes.length > 0) return answer;
   }
+}
+
+async function askLeader({ client, signal, timeoutMs }: GroupOfMoment, question: PagesQuestion): Promise<PagesAnswer> {
+  const call = { name: READ_KEPT_PAGES, args: encode(PAGES_QUESTION, question) };
+  const bytes = await sendAdminRequest(callerPartsOf(client), 'query', question.key, call, { signal, timeoutMs });
+  return decode(PAGES_ANSWER, bytes as Uint8Array, malformed('pages for a backup'));
 }

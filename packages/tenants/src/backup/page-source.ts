@@ -34,6 +34,7 @@ export type Sha256 = (bytes: Uint8Array) => Uint8Array;
 export class PageSource {
   readonly #member: TenantMember;
   readonly #sha256: Sha256;
+  #lastTurn: Promise<void> = Promise.resolve();
 
   constructor(member: TenantMember, sha256: Sha256) {
     this.#member = member;
@@ -69,6 +70,18 @@ export class PageSource {
     if (cause !== undefined)
       throw notReady('a replica that may have the moment of the backup does not answer', { cause });
     return { kind: candidates.length === 0 ? 'damaged' : 'lost' };
+  }
+
+  /** See `OwnPages`. It needs no read index, since a version names one content. */
+  async answerIfHere(group: number, question: PagesQuestion): Promise<PagesAnswer | undefined> {
+    const { node, replicas, runtime } = this.#member;
+    // A backup asks for many pages at once. Calls get the thread between the reads.
+    await (this.#lastTurn = this.#lastTurn.then(() => turn(runtime)));
+    const replica = replicas.find(group);
+    if (replica === undefined) return undefined;
+    if (question.passedOver.includes(node.nodeId)) return void replica.files.doubt(question.key);
+    const answer = await this.#answerHere(group, question).catch(() => undefined);
+    return answer?.kind === 'pages' && answer.bytes.length > 0 ? answer : undefined;
   }
 
   async #answerHere(group: number, question: PagesQuestion): Promise<PagesAnswer> {

@@ -1,5 +1,6 @@
 import type { SeedRange, Subject } from '@flotilla/simulator';
 import {
+  automaticBackupSubject,
   backupSubject,
   bankSubject,
   databaseSubject,
@@ -64,7 +65,8 @@ export type SubjectName =
   | 'tenants'
   | 'deploys'
   | 'mistakes'
-  | 'databases';
+  | 'databases'
+  | 'automatic-backups';
 
 const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
   kv: (): Subject => kvSubject,
@@ -78,6 +80,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   deploys: deploySubject,
   mistakes: mistakeSubject,
   databases: databaseSubject,
+  'automatic-backups': automaticBackupSubject,
 };
 
 export function subjectName(text: string): SubjectName {

@@ -50,6 +50,8 @@ export class Direction {
   readonly random: Chance;
   /** Called whenever the traffic conditions change. */
   readonly watchers: Set<() => void> = new Set();
+  /** All bytes that were sent into it. */
+  carriedBytes = 0;
   #traffic: Traffic = OPEN;
 
   constructor(tally: TrafficTally = trafficTally(), random: Chance = UNSEEDED) {

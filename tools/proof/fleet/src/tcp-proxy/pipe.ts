@@ -55,6 +55,7 @@ export class Pipe {
 
   #take(bytes: Buffer): void {
     const { traffic, tally, random } = this.#direction;
+    this.#direction.carriedBytes += bytes.length;
     const now = performance.now();
     let due = Math.max(now, this.#lastDue);
     switch (traffic.kind) {

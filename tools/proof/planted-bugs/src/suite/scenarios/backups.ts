@@ -1,4 +1,4 @@
-import { backupSubject } from '@flotilla/simulator/internal';
+import { automaticBackupSubject, backupSubject } from '@flotilla/simulator/internal';
 import type { SimulatedNode } from '@flotilla/simulator';
 import { idOf } from './scenario-run.js';
 import type { Scenarios } from './scenario.js';
@@ -25,5 +25,13 @@ export const BACKUP_SCENARIOS: Scenarios = {
         run.network.release(coordinator.name, late.name);
       }
     },
+  },
+  // The subject's own writers crash, its store fails, and some tenants are damaged for longer than the retention.
+  'points-are-stored': {
+    subject: automaticBackupSubject,
+    faultsMs: 24_000,
+    config: { numGroups: 2, compaction: { entries: 200 } },
+    workload: { clients: 1, pauseMs: 200 },
+    play: () => Promise.resolve(),
   },
 };

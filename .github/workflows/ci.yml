@@ -17,10 +17,11 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  # What a hosted job cannot try. Its container may not mount file systems or make namespaces, and it has no actionlint.
+  # What a hosted job cannot try. Its container may not mount file systems or make namespaces, and it has no conda packages.
   FLOTILLA_ALLOWED_SKIPS: |
     apps/server/e2e/disk.test.ts > a server reports its full disk
     apps/server/e2e/waiting.test.ts > a disk that is not mounted
+    packages/flotilla/e2e/bucket-backups.test.ts
     packages/storage-node/src/full-disk.slow.test.ts
     packages/storage-node/src/folder-lock.slow.node.test.ts > containers that share a volume
     tools/checks/test/ci.test.mjs > actionlint

@@ -16,6 +16,7 @@ export const commands = {
     throw new Error(reason);
   },
   add: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').get(name).number,
+  clear: (db) => db.exec('DELETE FROM calls'),
   addByRun: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').run(name).changes,
   /** No interruption reaches the recursion in a view. */
   spin: (db) => db.exec(`CREATE VIEW v AS ${counting(1e18)} SELECT count(*) FROM n; SELECT * FROM v`),

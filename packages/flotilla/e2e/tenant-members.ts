@@ -30,6 +30,7 @@ interface Code {
     fill(db: never, count: number): void;
     grow(db: never, bytes: number): number;
     rewrite(db: never, bytes: number): number;
+    clear(db: never): void;
     spin(db: never): void;
     renew(db: never): number;
   };

@@ -1,4 +1,9 @@
-import { AutomaticBackups, type BackupSettings, type BackupsReport } from '@flotilla/backups/internal';
+import {
+  AutomaticBackups,
+  type BackupPlace,
+  type BackupSettings,
+  type BackupsReport,
+} from '@flotilla/backups/internal';
 import { pause } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Gateway } from '@flotilla/gateway';
@@ -12,6 +17,7 @@ const RELEASE_WAIT_MS = 1_000;
 
 /** The automatic backups of a running server. Disposing ends the current run, which the next writer continues. */
 export interface MemberBackups extends AsyncDisposable {
+  readonly place: BackupPlace;
   report(): BackupsReport;
 }
 
@@ -34,6 +40,7 @@ export function startBackups(
   const [stop, ended] = [new AbortController(), new AbortController()];
   void inOwnContext(() => backups.run(stop.signal)).finally(() => ended.abort());
   return {
+    place: settings.place,
     report: () => backups.report(),
     async [Symbol.asyncDispose]() {
       if (stop.signal.aborted) return;

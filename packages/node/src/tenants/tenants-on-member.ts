@@ -33,7 +33,7 @@ export function tenantsOnMember(
   started: StartedNode,
   server: EmbeddedServer,
 ): Tenants<TenantTypes> & TenantCopies {
-  const [{ gateway, node, files }, gate] = [started.open, started.lifecycle.calls];
+  const [{ gateway, node, files, backups }, gate] = [started.open, started.lifecycle.calls];
   const [accepted, database] = [files.kept?.accepted, files.databases.get(name)];
   invariant(accepted !== undefined && database !== undefined, 'a member with a database keeps files from its start');
   let refusal: Error | undefined;
@@ -76,7 +76,7 @@ export function tenantsOnMember(
         const choice = { at, cluster, credentials, encryptionKey };
         await untilAccepted(wait);
         const connected = await client(wait);
-        const context = { signal: wait.signal, preferredCluster: connected.clusterId };
+        const context = { signal: wait.signal, preferredCluster: connected.clusterId, ownPlace: backups?.place };
         const from = (await fileAt(path, choice)) ?? (await choosePoint(path, choice, context));
         const source = {
           from,

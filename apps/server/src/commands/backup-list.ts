@@ -35,9 +35,9 @@ async function list(location: string, options: PointOptions): Promise<void> {
     ['TIME', ...zones.map(() => 'LOCAL TIME'), 'CLUSTER', 'STATE'],
     listed.map(({ cluster, time, timeMs, isComplete }) => [
       time,
-      ...zones.map((zone) => zonedText(timeMs, zone)),
+      ...zones.map((zone) => ({ text: zonedText(timeMs, zone) })),
       cluster,
-      isComplete ? 'complete' : 'lacks tenants',
+      { text: isComplete ? 'complete' : 'lacks tenants' },
     ]),
   );
 }

@@ -10,7 +10,7 @@ const REGION = /^[\w-]{1,64}$/;
  *
  * @throws {FlotillaError} InvalidConfig
  */
-export function checkedKeys(keys: unknown): BucketKeys {
+function checkedKeys(keys: unknown): BucketKeys {
   if (!isRecord(keys)) throw invalidConfig('credentials', 'must be an object with accessKeyId and secretAccessKey');
   const text = (name: string, pattern: RegExp, must: string): string => {
     const value = keys[name];

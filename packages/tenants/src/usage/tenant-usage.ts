@@ -26,7 +26,6 @@ export class TenantUsage implements FileUsage {
   }
 
   countCall(database: string, key: string, runMs: number): void {
-    if (this.#measurements.size === 0) return;
     for (const each of this.#measurements) if ((each.database ?? database) === database) each.counts.add(key, runMs);
   }
 
@@ -74,7 +73,6 @@ export class TenantUsage implements FileUsage {
     const largest: { readonly key: string; readonly bytes: number }[] = [];
     for (const replica of this.#member.replicas.all())
       await this.#walk(replica, database, signal, (key, bytes) => {
-        if (bytes <= (largest[limit - 1]?.bytes ?? 0)) return;
         largest.splice(largest.findLastIndex((other) => other.bytes >= bytes) + 1, 0, { key, bytes });
         if (largest.length > limit) largest.pop();
       });

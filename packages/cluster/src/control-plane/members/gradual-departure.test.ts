@@ -57,6 +57,17 @@ test('a removal is blocked only while no reachable node can take the replicas', 
   expect(blockedRemovals(planInput(afterAllMoves(state)))).toEqual([]);
 });
 
+test('a removal that is blocked by full nodes names the quota that they lack', () => {
+  const memory = new Map(
+    ALL.map((node) => {
+      const replicas = new Map(node <= 3 ? [[1, new Map([['disk', 50]])]] : []);
+      return [node, { quotas: [{ quota: 'disk', used: 50, limit: 100 }], replicas }];
+    }),
+  );
+  const blocked = blockedRemovals({ ...planInput(removing(fiveServers(1), 3)), memory });
+  expect(blocked).toEqual([{ node: 3, reason: expect.stringContaining('disk') }]);
+});
+
 test('every removal that is accepted ends, however removals and moves overlap', () => {
   const steps = fc.array(fc.constantFrom(...ALL, planned, arrived), { maxLength: 12, size: 'max' });
   const property = fc.property(fc.constantFrom(1, 2, 3), steps, (replicationFactor, story) => {

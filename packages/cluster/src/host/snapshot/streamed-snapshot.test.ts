@@ -36,3 +36,18 @@ test.for([0, 13 * MIB])('a snapshot of 12 MiB that was read cannot resume at byt
   await expect(piecesFrom(snapshot, offset)).rejects.toMatchObject({ code: 'NotReady' });
   expect(snapshot.isReadable).toBe(false);
 });
+
+test('a snapshot that is released halfway closes its files before it releases the pin', async () => {
+  const steps: string[] = [];
+  async function* read() {
+    try {
+      for (;;) yield new Uint8Array(1);
+    } finally {
+      steps.push('closed');
+    }
+  }
+  const snapshot = new StreamedSnapshot({} as never, { read, release: () => void steps.push('released') });
+  await snapshot.read(0).next();
+  await snapshot.release();
+  expect(steps).toEqual(['closed', 'released']);
+});

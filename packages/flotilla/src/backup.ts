@@ -19,6 +19,19 @@ export function backup(
   source: FlotillaClient | { client(signal?: AbortSignal): Promise<FlotillaClient> },
   options?: BackupOptions,
 ): BackupStream {
+  const stream = streamOf(source, options);
+  stream.summary.then(warnIfIncomplete, () => undefined);
+  return stream;
+}
+
+/** The file is the only new copy of the other tenants, so the stream does not fail. But nobody may overlook this. */
+function warnIfIncomplete({ tenants }: Awaited<BackupStream['summary']>): void {
+  if (tenants === undefined || tenants.damaged.length === 0) return;
+  const lacks = `lacks ${tenants.damaged.length} of the tenants, since no member had a good copy`;
+  console.warn(`flotilla: this backup ${lacks}. Keep the earlier backups. summary.tenants.damaged has the keys`);
+}
+
+function streamOf(source: Parameters<typeof backup>[0], options: BackupOptions | undefined): BackupStream {
   const program = { software: VERSION, tenantsOf: writeTenants };
   if (typeof source === 'object' && source !== null) {
     // Not `instanceof`: the client may come from another copy of this package.

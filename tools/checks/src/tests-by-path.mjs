@@ -20,6 +20,10 @@ export const TESTS_BY_PATH = [
   ['packages/{storage,storage-node}/**', ['tools/proof/crash-points/**', ...server('disk')]],
   ['packages/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
   ['packages/{client/src/machine,machine-format}/**', ['examples/booking/**']],
+  [
+    'packages/{backups,node/src/backups,node/src/restore,tenants/src/backup,client/src/backup}/**',
+    ['packages/flotilla/test/automatic-backups*', 'packages/simulator/src/subjects/database-subject*'],
+  ],
   ['packages/client/**', server('clients', 'locks')],
   [
     'packages/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',

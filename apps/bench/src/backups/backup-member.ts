@@ -79,5 +79,5 @@ answerCalls<BackupProcess>({
     clearInterval(timer);
     return { objects, bytes, ms, peakBytes };
   },
-  async restore(_tenant, _bucket) {},
+  restore: async (key, { to, ...access }) => void (await member.copyFrom(to, { key, ...access })),
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulate, type SimulateOptions } from '../simulate.js';
-import { databaseSubject } from './database-subject.js';
+import { automaticBackupSubject, databaseSubject } from './database-subject.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -22,3 +22,9 @@ test.for([1, 2, 3])(
     expect(violations.map(({ violation }) => violation)).toEqual([]);
   },
 );
+
+test('every listed point of automatic backups restores to the right sum, though the store fails and writers crash', async () => {
+  const subject = await automaticBackupSubject();
+  const { violations } = await simulate({ ...PLAN, mode: 'liveness', subject, seeds: { from: 1, to: 1 } });
+  expect(violations.map(({ violation }) => violation)).toEqual([]);
+});

@@ -1,7 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { makeFolders } from './make-folders.js';
 export { codeOf, storageError } from './node-error.js';
-export { syncFolder } from './node-files.js';
+export { syncFolder } from './sync-folder.js';
 export { openFile } from './open-file.js';
 export { diskSpaceNow, diskSpaceOf } from './disk-space.js';
 export { nodeDisk, onDisk, openToRead, openToWrite, removeFile } from './node-tenant-disk.js';

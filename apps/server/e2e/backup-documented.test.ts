@@ -56,7 +56,7 @@ describe('the commands of the docs, run verbatim', () => {
 
     await using load = new CountingLoad(before.client, 'load', 4);
     await load.goesOn();
-    expect(await type(shell, (await commandsOf('guide/backup.md', 'Back up')).join('\n'))).toMatch(
+    expect(await type(shell, (await commandsOf('guide/backup.md', 'Back up into a file')).join('\n'))).toMatch(
       /keys of 8 groups.*checksum is right/s,
     );
     await load.verify();

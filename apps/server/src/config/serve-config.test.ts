@@ -75,3 +75,15 @@ test.each([
   );
   expect(serveConfig(values, new Map([['compactionEntries', source]])).node.compaction).toEqual(compaction);
 });
+
+test.each([
+  [{ backupEveryMs: 60_000 }, 'backupTo'],
+  [{ backupTo: '/mnt/backups', backupEveryMs: 999 }, 'backups.everyMs'],
+  [{ backupTo: '/mnt/backups', backupKeepDays: 0 }, 'backups.keepDays'],
+  [{ backupTo: '/data/backups', dataFolder: '/data' }, 'backups'],
+  [{ backupTo: 'https://s3.example.com/bucket' }, 'credentials'],
+])('the settings %j of backups are refused', (values, key) => {
+  expect(() => configOf(values)).toThrow(
+    expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key }) }),
+  );
+});

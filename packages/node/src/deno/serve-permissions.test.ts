@@ -108,3 +108,12 @@ test('a quic: listener beyond loopback wants the permission for all hosts', () =
   expect(lacksQuicPermissions(['quic://127.0.0.1:7101', 'wss://10.0.0.1:7101'], someHosts)).toBe(false);
   expect(lacksQuicPermissions(['quic://10.0.0.1:7101'], { permission: () => 'granted' })).toBe(false);
 });
+
+test.each([
+  ['https://s3.example.com/bucket', '--allow-net=s3.example.com'],
+  ['/mnt/backups', '--allow-read=/mnt/backups --allow-write=/mnt/backups'],
+])('backups to %s need %s', (backupsTo, flags) => {
+  const deno = { permission: () => 'prompt' as const, hasQuic: false };
+  const only = { node: { listen: [] }, http: '', dataFolder: '', backupsTo };
+  expect(() => requireServePermissions(only, deno)).toThrow(`add ${flags} to`);
+});

@@ -29,12 +29,19 @@ const fill = (rows: number): string =>
 async function measure(flags: Flags): Promise<Table> {
   const [count, mb, largeMb] = [flags.number('tenants'), flags.number('mb'), flags.number('large-mb')];
   const [runtime] = flags.choices('runtime', ['node', 'deno']);
-  await using stack = new AsyncDisposableStack();
-  const [folder, s3] = [stack.use(await temporaryFolder()), stack.use(await startS3Server())];
+  await using folder = await temporaryFolder();
+  await using s3 = await startS3Server();
+  const ends: (() => PromiseLike<void>)[] = [];
+  await using _all = {
+    [Symbol.asyncDispose]: async () => void (await Promise.all(ends.map(async (end) => await end()))),
+  };
   const [between, toBucket, fromBucket] = [new Direction(), new Direction(), new Direction()];
   const ports = await freePorts(3);
-  const proxyTo = async (target: number, there: Direction, back: Direction): Promise<TcpProxy> =>
-    stack.use(await TcpProxy.start({ target, there, back }));
+  const proxyTo = async (target: number, there: Direction, back: Direction): Promise<TcpProxy> => {
+    const proxy = await TcpProxy.start({ target, there, back });
+    ends.push(() => proxy[Symbol.asyncDispose]());
+    return proxy;
+  };
   const links = await Promise.all(ports.map((port) => proxyTo(port, between, between)));
   const bucketLink = await proxyTo(Number(new URL(s3.url).port), toBucket, fromBucket);
   const setRoundTrip = (roundTripMs: number): void => {
@@ -42,7 +49,8 @@ async function measure(flags: Flags): Promise<Table> {
   };
   const seeds = links.map(({ port }) => `ws://127.0.0.1:${port}`);
   const start = async (place: number, bucket?: Bucket): Promise<Remote<BackupProcess>> => {
-    const member = stack.adopt(Remote.start<BackupProcess>([PROGRAM], runtime), (remote) => remote.kill());
+    const member = Remote.start<BackupProcess>([PROGRAM], runtime);
+    ends.push(() => member.kill());
     const [listen, advertise] = [`ws://127.0.0.1:${ports[place]}`, seeds[place] as string];
     await member.call('start', {
       listen,
@@ -76,13 +84,14 @@ async function measure(flags: Flags): Promise<Table> {
     // The followers must have got the change.
     await sleep(500);
     const before = between.carriedBytes;
-    const { objects, bytes, ms, peakBytes } = await writer.call('nextRun');
+    const { objects, bytes, ms, peakBytes, cpuSeconds } = await writer.call('nextRun');
     return {
       run,
       s: ms / 1_000,
       uploads: objects,
       'uploaded, MB': bytes / 1e6,
       'between members, MB': (between.carriedBytes - before) / 1e6,
+      'processor time of the writer, s': cpuSeconds,
       'more memory, MiB': (peakBytes - idleBytes) / 1_048_576,
     };
   };

@@ -1,7 +1,7 @@
 // A member with tenants and automatic backups, as a child process of the benchmark.
 import type { BackupsOptions } from 'flotilla';
 import { replicateSqlite, type TenantsMember } from 'flotilla/sqlite';
-import { answerCalls } from '../processes/remote.js';
+import { answerCalls, cpuSeconds } from '../processes/remote.js';
 import { commands, migrations, queries } from '../tenants/tenant-code.js';
 
 /** The fields of the event `backup.stored`, and the most memory that the process had during the run. */
@@ -10,6 +10,8 @@ export interface StoredRun {
   readonly bytes: number;
   readonly ms: number;
   readonly peakBytes: number;
+  /** Of all threads, since the call. */
+  readonly cpuSeconds: number;
 }
 
 export interface Bucket {
@@ -43,7 +45,7 @@ const CALLERS = 24;
 
 let member: TenantsMember<typeof commands, typeof queries>;
 const mayBegin = Promise.withResolvers<void>();
-let stored = Promise.withResolvers<Omit<StoredRun, 'peakBytes'>>();
+let stored = Promise.withResolvers<Omit<StoredRun, 'peakBytes' | 'cpuSeconds'>>();
 
 function noteEvent(line: string): void {
   const record = JSON.parse(line) as StoredRun & { readonly event: string };
@@ -73,11 +75,12 @@ answerCalls<BackupProcess>({
   async nextRun() {
     stored = Promise.withResolvers();
     mayBegin.resolve();
+    const cpuBefore = cpuSeconds();
     let peakBytes = 0;
     const timer = setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage().rss)), 50);
     const { objects, bytes, ms } = await stored.promise;
     clearInterval(timer);
-    return { objects, bytes, ms, peakBytes };
+    return { objects, bytes, ms, peakBytes, cpuSeconds: cpuSeconds() - cpuBefore };
   },
   restore: async (key, { to, ...access }) => void (await member.copyFrom(to, { key, ...access })),
 });

@@ -1,6 +1,7 @@
 import { listPoints, openPoint, type RestorePoint } from '@flotilla/backups/internal';
 import { compare, type FlotillaClient, op } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { backupParts } from '@flotilla/kv/internal/backup';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -109,7 +110,7 @@ export class StoredPoints {
 
   /** Checks each state that the store has had. Resolves to the complete points, in the order in which they came. */
   async check(): Promise<StoredPoint[]> {
-    if (this.#failure !== undefined) violated('backup', `a run has failed without a fault: ${String(this.#failure)}`);
+    if (this.#failure !== undefined) violated('backup', `a run has failed without a fault: ${toFlotillaError(this.#failure).message}`);
     const complete: StoredPoint[] = [];
     for (const { content, added } of this.#states) {
       const place = { store: storeOn(content, this.#runtime), tools: PLAIN_TOOLS };

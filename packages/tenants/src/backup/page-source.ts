@@ -79,7 +79,10 @@ export class PageSource {
     await (this.#lastTurn = this.#lastTurn.then(() => turn(runtime)));
     const replica = replicas.find(group);
     if (replica === undefined) return undefined;
-    if (question.passedOver.includes(node.nodeId)) return void replica.files.doubt(question.key);
+    if (question.passedOver.includes(node.nodeId)) {
+      replica.files.doubt(question.key);
+      return undefined;
+    }
     const answer = await this.#answerHere(group, question).catch(() => undefined);
     return answer?.kind === 'pages' && answer.bytes.length > 0 ? answer : undefined;
   }

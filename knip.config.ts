@@ -80,6 +80,7 @@ const config: KnipConfig = {
   ignoreExportsUsedInFile: { interface: true, type: true },
   ignoreBinaries: [
     'caddy',
+    'fallocate',
     'flotilla',
     'go',
     'mount',

@@ -94,6 +94,7 @@ test('a run uploads what has changed, also by the next writer, and each point ha
   ]);
   await tenants.of('large').add('second');
   await nextRun();
+  expect(events.filter(({ event }) => event === 'backup.failed')).toEqual([]);
   expect(uploaded(events)).toBeGreaterThan(3_800_000);
   const beforeMistake = new Date();
 

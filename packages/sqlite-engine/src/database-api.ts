@@ -75,7 +75,8 @@ export interface Database<Code = unknown, Receivers = unknown> {
   readonly resultLost?: boolean;
   /**
    * Sets a timer, which runs a command of this tenant once, and not before a time: a Date, ms since 1970, or 0 for at
-   * once. Returns an id for `cancel`. Like an effect or a message, it takes effect with the command's rows, or not at all.
+   * once. Returns an id for `cancel`. Like an effect or a message, it takes effect with the command's rows, or not at
+   * all.
    */
   schedule(
     at: number | Date,

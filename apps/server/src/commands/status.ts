@@ -84,7 +84,10 @@ export function statusCommand(): Command {
 }
 
 function backupsText({ to, everyMs, isEncrypted, lastGoodMs, ageMs }: BackupStanding): string {
-  const last = lastGoodMs === null ? 'there is no good point yet' : `the last good point is ${timeText(ageMs)} old (${new Date(lastGoodMs).toISOString()})`;
+  const last =
+    lastGoodMs === null
+      ? 'there is no good point yet'
+      : `the last good point is ${timeText(ageMs)} old (${new Date(lastGoodMs).toISOString()})`;
   return `${isEncrypted ? 'encrypted ' : ''}backups every ${timeText(everyMs)} to ${to}: ${last}`;
 }
 

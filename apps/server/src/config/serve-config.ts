@@ -1,7 +1,14 @@
 import { resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS, parseAllowedHosts, SpiffePolicy, SVID_RELOAD_MS } from '@flotilla/node/internal';
-import { backupAccessFromEnvironment, backupSettingsOf, milliseconds, mountOf, type ServerConfig, tlsFiles } from '@flotilla/node/internal/server';
+import {
+  backupAccessFromEnvironment,
+  backupSettingsOf,
+  milliseconds,
+  mountOf,
+  type ServerConfig,
+  tlsFiles,
+} from '@flotilla/node/internal/server';
 import type { Environment } from './environment.js';
 import type { SettingSource } from './load-settings.js';
 import { nodeConfig } from './node-settings.js';
@@ -64,10 +71,15 @@ export function serveConfig(
   };
 }
 
-function backupsOf(values: ReadonlyMap<string, SettingValue>, environment: Environment, dataFolder: string): ServerConfig['backups'] {
+function backupsOf(
+  values: ReadonlyMap<string, SettingValue>,
+  environment: Environment,
+  dataFolder: string,
+): ServerConfig['backups'] {
   const to = values.get('backupTo') as string | undefined;
   const [everyMs, keepDays] = ['backupEveryMs', 'backupKeepDays'].map((name) => values.get(name) as number | undefined);
-  if (to !== undefined) return backupSettingsOf({ to, everyMs, keepDays, ...backupAccessFromEnvironment(environment) }, dataFolder);
+  if (to !== undefined)
+    return backupSettingsOf({ to, everyMs, keepDays, ...backupAccessFromEnvironment(environment) }, dataFolder);
   if ((everyMs ?? keepDays) === undefined) return undefined;
   throw invalidConfig('backupTo', 'is needed with backupEveryMs and backupKeepDays');
 }

@@ -101,7 +101,11 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     kind: 'string',
     description: `turns on automatic backups: the URL of an S3-compatible bucket, or a folder that all servers mount. Keys come only from ${BACKUP_VARIABLES.accessKeyId}, ${BACKUP_VARIABLES.secretAccessKey} and ${BACKUP_VARIABLES.encryptionKey}`,
   },
-  { name: 'backupEveryMs', kind: 'number', description: 'the time between two points of the backups (default: 15 minutes)' },
+  {
+    name: 'backupEveryMs',
+    kind: 'number',
+    description: 'the time between two points of the backups (default: 15 minutes)',
+  },
   { name: 'backupKeepDays', kind: 'number', description: 'for how many days a point can be restored (default: 7)' },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },

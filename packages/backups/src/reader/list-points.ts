@@ -56,8 +56,8 @@ async function pointsOf(place: BackupPlace, cluster: string, { nowMs, signal }: 
       if (index.kind !== 'partial') indexes.push({ ...index, series });
   let latestMs = 0;
   return indexes.sort(byName).map(({ name, kind, series, timeMs }) => {
-    // A clock that was set back must not date a point before the earlier ones, whose writes it has. A time in the future
-    // is plainly wrong, and must not hide the later points.
+    // A clock that was set back must not date a point before the earlier ones, whose writes it has. A time in the
+    // future is plainly wrong, and must not hide the later points.
     if (timeMs <= nowMs) latestMs = Math.max(latestMs, timeMs);
     return {
       cluster,

@@ -24,7 +24,9 @@ export interface BackupHost {
   readonly log: LogBackups;
 }
 
-/** Runs on each member that has the option. The holder of a lock writes, and all check that they can read its points. */
+/**
+ * Runs on each member that has the option. The holder of a lock writes, and all check that they can read its points.
+ */
 export class AutomaticBackups {
   readonly #settings: BackupSettings;
   readonly #host: BackupHost;

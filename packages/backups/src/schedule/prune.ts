@@ -2,8 +2,8 @@ import type { ListedIndex, Series } from '../store/series.js';
 
 /**
  * Deletes each series that no time within the retention needs: a later series has a complete point from before the
- * limit. So after weeks of failures, the old series stays for the whole retention. Call it only when the newest point is
- * complete, and all its packs were read back.
+ * limit. So after weeks of failures, the old series stays for the whole retention. Call it only when the newest point
+ * is complete, and all its packs were read back.
  *
  * @param all Oldest first
  * @param limitMs The beginning of the retention
@@ -21,7 +21,9 @@ export async function prune(all: readonly Series[], limitMs: number, signal: Abo
   return deleted;
 }
 
-/** At any step, each point that is still listed has all that it needs. Resolves to whether it had any object of ours. */
+/**
+ * At any step, each point that is still listed has all that it needs. Resolves to whether it had any object of ours.
+ */
 async function deleteSeries(series: Series, indexes: readonly ListedIndex[], signal: AbortSignal): Promise<boolean> {
   const { store } = series.place;
   for (const { name } of indexes.toReversed()) await store.delete(series.indexPath(name), signal);

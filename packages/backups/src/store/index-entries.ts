@@ -84,9 +84,9 @@ export class IndexEntries {
   }
 
   /**
-   * Makes the changes the content of the next index. It also takes the entries of ancestors that are not much larger, as
-   * the levels of an LSM tree merge (O'Neil et al., 1996). So each ancestor is more than twice as large as its child, a
-   * reader needs few of them, and an entry is uploaded only a logarithmic number of times.
+   * Makes the changes the content of the next index. It also takes the entries of ancestors that are not much larger,
+   * as the levels of an LSM tree merge (O'Neil et al., 1996). So each ancestor is more than twice as large as its
+   * child, a reader needs few of them, and an entry is uploaded only a logarithmic number of times.
    */
   takeChanges(name: string): Pick<IndexContent, 'parent' | 'entries'> {
     const keys = this.#changed;

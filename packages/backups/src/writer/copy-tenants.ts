@@ -17,7 +17,7 @@ import type { IndexEntries } from '../store/index-entries.js';
 import type { RunOutput } from './run-output.js';
 
 /** For each group. The bytes of a question for hashes are those that the replica reads. */
-const PAGES_IN_FLIGHT = { reads: 96, bytes: 6 * 1_048_576 };
+const PAGES_IN_FLIGHT = { reads: 96, bytes: 4 * 1_048_576 };
 const HASHES_IN_FLIGHT = { reads: 32, bytes: 32 * 1_048_576 };
 
 /** One attempt to copy a tenant. */

@@ -6,7 +6,7 @@ import type { IndexEntries } from '../store/index-entries.js';
 import type { Series } from '../store/series.js';
 
 /** So many packs are uploaded at once. */
-const UPLOADS_MAX = 3;
+const UPLOADS_MAX = 4;
 
 export interface PackParts {
   readonly series: Series;

@@ -14,7 +14,8 @@ export async function* cutRanges(
     append(ranges, page);
     yield* ranges.splice(0, ranges.length - 2);
   }
-  // The last two ranges share their pairs, as in a B-tree. Otherwise each insert into a full range would add a tiny one.
+  // The last two ranges share their pairs, as in a B-tree. Otherwise each insert into a full range would add a tiny
+  // one.
   const rest = ranges.flatMap(({ pairs }) => pairs);
   const half = ranges.length === 2 ? Math.ceil(rest.length / 2) : rest.length;
   yield* append([], rest.slice(0, half));

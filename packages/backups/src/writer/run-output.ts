@@ -22,7 +22,7 @@ export interface OutputLimits {
 }
 
 export const OUTPUT_LIMITS: OutputLimits = {
-  packBytes: 8 * 1_048_576,
+  packBytes: 4 * 1_048_576,
   partialBytes: 256 * 1_048_576,
   partialMs: 30_000,
 };

@@ -43,7 +43,9 @@ export interface WrittenPoint {
   announce(): Promise<void>;
 }
 
-/** Copies what has changed since the newest index of a series, and adds a point that shows one moment of the cluster. */
+/**
+ * Copies what has changed since the newest index of a series, and adds a point that shows one moment of the cluster.
+ */
 export async function writePoint(context: PointContext, output: RunOutput): Promise<WrittenPoint> {
   for (let passes = 1; ; passes++) {
     const answers = await statusesOf(context);

@@ -5,6 +5,7 @@ import {
   keyspacePrefixLength,
   type StoredPair,
   toOneByteString,
+  upkeepKeyspace,
 } from '@flotilla/protocol/internal';
 
 const PREFIX_BYTES_MAX = 8;
@@ -32,7 +33,8 @@ export class RestoreFilter {
     const isNamed = isNamedKeyspace(keyspace);
     if (isNamed && key.length === keyspacePrefixLength(start)) this.#usable = keyspace;
     if (isNamed && keyspace !== this.#usable && keyspace !== DIRECTORY_KEYSPACE) return 'dropped';
-    if (lease !== 0) return 'leased';
+    // The lock of automatic backups is not the user's, so a restore does not report it.
+    if (lease !== 0) return keyspace === upkeepKeyspace(1) ? 'dropped' : 'leased';
     if (expiresAt !== undefined && expiresAt <= this.#nowMs) return 'expired';
     this.needsLevel3 ||= isNamed || expiresAt !== undefined;
     return 'kept';

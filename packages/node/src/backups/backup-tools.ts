@@ -1,14 +1,13 @@
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
-import { deflateRaw, deflateRawSync, inflateRaw, inflateRawSync } from 'node:zlib';
+import { brotliCompress, brotliCompressSync, brotliDecompress, brotliDecompressSync, constants } from 'node:zlib';
 import type { BackupTools, Cipher } from '@flotilla/backups/internal';
 import { Semaphore } from '@flotilla/cluster/internal';
 
 /** Up to this size, the trip to another thread costs this thread more than the work does. */
 const SYNCHRONOUS_BYTES_MAX = 4096;
-/** A chunk fits into one output buffer, so it needs one trip to the other thread. */
-const OUTPUT_BYTES = 66_560;
-const LEVEL = 1;
+/** Brotli's lowest quality packs as well as deflate's, at three times its speed. Node 22.12 has no zstd. */
+const FASTEST = { [constants.BROTLI_PARAM_QUALITY]: 0, [constants.BROTLI_PARAM_LGWIN]: 16 };
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
@@ -24,25 +23,31 @@ export const BACKUP_TOOLS: BackupTools = {
 };
 
 async function compress(plain: Uint8Array): Promise<Uint8Array> {
+  const options = { params: FASTEST, chunkSize: outputBytesFor(plain.length) };
   const packed =
     plain.length <= SYNCHRONOUS_BYTES_MAX
-      ? deflateRawSync(plain, { level: LEVEL })
-      : await zlibThreads.run(() => promisify(deflateRaw)(plain, { level: LEVEL, chunkSize: OUTPUT_BYTES }));
+      ? brotliCompressSync(plain, options)
+      : await zlibThreads.run(() => promisify(brotliCompress)(plain, options));
   // The copy releases zlib's output buffer, which may be much larger.
   return new Uint8Array(packed);
 }
 
 async function decompress(packed: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
-  const options = { maxOutputLength: Math.max(1, bytesMax), chunkSize: OUTPUT_BYTES };
+  const options = { maxOutputLength: Math.max(1, bytesMax), chunkSize: outputBytesFor(bytesMax) };
   try {
     const plain =
       packed.length <= SYNCHRONOUS_BYTES_MAX
-        ? inflateRawSync(packed, options)
-        : await zlibThreads.run(() => promisify(inflateRaw)(packed, options));
+        ? brotliDecompressSync(packed, options)
+        : await zlibThreads.run(() => promisify(brotliDecompress)(packed, options));
     return plain.length > bytesMax ? undefined : new Uint8Array(plain);
   } catch {
     return undefined;
   }
+}
+
+/** A chunk fits into one output buffer, so it needs one trip to the other thread. */
+function outputBytesFor(size: number): number {
+  return Math.min(size, 65_536) + 1_024;
 }
 
 /** AES-256-GCM. Sealed bytes are a random nonce, the ciphertext and the tag. */

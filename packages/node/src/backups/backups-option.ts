@@ -6,7 +6,10 @@ import { type BackupAccess, backupPlaceOf, isBucketLocation } from './backup-pla
 
 /** The option `backups`. Give all members the same. */
 export interface BackupsOptions extends BackupAccess {
-  /** The URL of an S3-compatible bucket, such as `https://s3.example.com/bucket/shop`, or a folder that all members mount. */
+  /**
+   * The URL of an S3-compatible bucket, such as `https://s3.example.com/bucket/shop`, or a folder that all members
+   * mount.
+   */
   readonly to: string | URL;
   /** The time between two points, in ms (default 15 minutes; from 1 second to 7 days). */
   readonly everyMs?: number | undefined;

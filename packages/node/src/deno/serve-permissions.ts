@@ -79,7 +79,9 @@ function neededBy({ node, http, dataFolder, dataMount, tls, backupsTo }: Resourc
   // A mount point is told from a folder by comparing it with the one above it.
   const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
   return [
-    ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http]), ...buckets].map((address) => netOf(address)),
+    ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http]), ...buckets].map((address) =>
+      netOf(address),
+    ),
     ...(usesQuic({ node }) ? neededToDialQuic(node) : []),
     ...[...folders, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
     ...folders.map((path) => ({ name: 'write', path }) as const),

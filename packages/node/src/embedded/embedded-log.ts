@@ -3,7 +3,10 @@ import { inOwnContext } from '../lifecycle/own-context.js';
 import { createLogger, fieldsText, type Logger, loggerOf, type LogSink, plainFields } from '../log/logger.js';
 import type { EmbeddedOptions } from './embedded-options.js';
 
-/** The subjects whose warnings announce an outage or a loss of data. A program that has asked for no log still hears of them. */
+/**
+ * The subjects whose warnings announce an outage or a loss of data. A program that has asked for no log still hears of
+ * them.
+ */
 const OUTAGE_SUBJECTS: ReadonlySet<string> = new Set([
   'authority',
   'backup',

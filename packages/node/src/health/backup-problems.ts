@@ -6,8 +6,13 @@ import { type Problem, problem, timeText } from './problem.js';
 const MARGIN_MS = 120_000;
 
 /** The automatic backups of a cluster, from the reports of its members. */
-export interface BackupStanding extends Pick<BackupsReport, 'to' | 'cluster' | 'everyMs' | 'isEncrypted' | 'lastGoodMs' | 'erasedWithinMs'> {
-  /** The age of the last complete point. Before the first one, it is the longest time that a member has been running. */
+export interface BackupStanding extends Pick<
+  BackupsReport,
+  'to' | 'cluster' | 'everyMs' | 'isEncrypted' | 'lastGoodMs' | 'erasedWithinMs'
+> {
+  /**
+   * The age of the last complete point. Before the first one, it is the longest time that a member has been running.
+   */
   readonly ageMs: number;
   /** The member that writes them now; null if none of those that answered does. */
   readonly writer: number | null;

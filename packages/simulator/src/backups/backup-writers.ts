@@ -9,7 +9,7 @@ import type { OwnPages } from '@flotilla/tenants/internal';
 import { sha256 } from '@noble/hashes/sha2.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** Compression in other threads would make a run depend on real time. Like deflate, this adds a byte to nothing. */
+/** Compression in other threads would make a run depend on real time. Like Brotli, this adds a byte to nothing. */
 export const PLAIN_TOOLS: BackupTools = {
   sha256,
   compress: async (plain) => concat([Uint8Array.of(0), plain]),

@@ -110,7 +110,8 @@ export class StoredPoints {
 
   /** Checks each state that the store has had. Resolves to the complete points, in the order in which they came. */
   async check(): Promise<StoredPoint[]> {
-    if (this.#failure !== undefined) violated('backup', `a run has failed without a fault: ${toFlotillaError(this.#failure).message}`);
+    if (this.#failure !== undefined)
+      violated('backup', `a run has failed without a fault: ${toFlotillaError(this.#failure).message}`);
     const complete: StoredPoint[] = [];
     for (const { content, added } of this.#states) {
       const place = { store: storeOn(content, this.#runtime), tools: PLAIN_TOOLS };

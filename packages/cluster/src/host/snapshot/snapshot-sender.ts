@@ -259,7 +259,9 @@ export class SnapshotSender {
     return sendFrom(transfer, answer.offset);
   }
 
-  /** Any other machine on disk must get no checkpoint while it is read, so its log would grow for the whole transfer. */
+  /**
+   * Any other machine on disk must get no checkpoint while it is read, so its log would grow for the whole transfer.
+   */
   #streamsTo({ machine }: Group, peer: number): boolean {
     // Without a connection the attempt fails anyway, and must not write a copy first.
     const level = this.#context.peers.understoodLevelOf?.(peer) ?? Infinity;

@@ -1,4 +1,4 @@
-import { crc32c } from '@flotilla/bytes';
+import { crc32c, equals } from '@flotilla/bytes';
 import type { Batch } from '@flotilla/protocol/internal';
 import { deltaBetween, encodeReply, isReturned, TAKES_DELTAS } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
@@ -9,9 +9,13 @@ const KEPT_BYTES_MAX = 16 * 1_048_576;
 /** Results that some follower has left behind. Kept apart, those of busy instances do not push out the others. */
 const SUPERSEDED_BYTES_MAX = 4 * 1_048_576;
 /** What a kept result takes beside its bytes and its key, roughly. */
-const ENTRY_BYTES = 200;
+const ENTRY_BYTES = 400;
+/** What each of its callers takes beside the name, roughly. */
+const CALLER_BYTES = 50;
 /** A shorter result is sent whole. */
 const DELTA_FROM_BYTES = 64;
+/** Stands for the callers of a query that has not looked at its caller. */
+const ANYBODY = '';
 const NO_OUTCOME = new Uint8Array(0);
 
 /** A run of a followed query. */
@@ -25,6 +29,14 @@ export interface Run {
   readonly deltas: Map<string, Uint8Array>;
 }
 
+/** Equal results are kept once, however many callers have got them. */
+interface KeptResult {
+  readonly reply: Uint8Array;
+  /** A delta from it would tell any other holder of a token about a result that was not meant for that holder. */
+  readonly callers: Set<string>;
+  bytes: number;
+}
+
 /** Keeps the results that followers have got, so that each gets only what differs from its last one. */
 export class FollowedResults {
   readonly #kept = new BoundedCache(KEPT_BYTES_MAX, bytesOf);
@@ -36,10 +48,11 @@ export class FollowedResults {
     // A failure is answered as that of any query.
     if (!isReturned(reply)) return reply;
     const seen = `${stamp} ${digest}`;
-    // A delta would tell a token's holder about a result that was not meant for it.
-    const owner = JSON.stringify([stored, batch.calls[0]?.name, isForAll ? undefined : batch.caller]);
-    const earlier = last !== digest && batch.seen?.endsWith(TAKES_DELTAS) ? this.#supersede(owner + last) : undefined;
-    if (reply.length >= DELTA_FROM_BYTES) this.#kept.set(owner + digest, reply);
+    const query = JSON.stringify([stored, batch.calls[0]?.name]);
+    const caller = isForAll ? ANYBODY : JSON.stringify([batch.caller]);
+    const kept = last !== digest && batch.seen?.endsWith(TAKES_DELTAS) ? this.#supersede(query + last) : undefined;
+    const earlier = kept?.callers.has(caller) === true ? kept.reply : undefined;
+    if (reply.length >= DELTA_FROM_BYTES) this.#keep(query + digest, reply, caller);
     if (last === digest) return encodeReply({ kind: 'change', seen, outcome: NO_OUTCOME });
     if (earlier !== undefined && last !== undefined) {
       const delta = deltas.get(last) ?? deltaBetween(earlier, reply);
@@ -54,7 +67,20 @@ export class FollowedResults {
     this.#superseded.clear();
   }
 
-  #supersede(key: string): Uint8Array | undefined {
+  #keep(key: string, reply: Uint8Array, caller: string): void {
+    const known = this.#kept.get(key) ?? this.#superseded.get(key);
+    // The size of an entry must not change while it is cached.
+    this.#kept.delete(key);
+    this.#superseded.delete(key);
+    // A caller can make a result with the digest of another.
+    const isEqual = known !== undefined && equals(known.reply, reply);
+    const result = isEqual ? known : { reply, callers: new Set<string>(), bytes: ENTRY_BYTES + reply.length };
+    if (!result.callers.has(caller)) result.bytes += CALLER_BYTES + caller.length;
+    result.callers.add(caller);
+    this.#kept.set(key, result);
+  }
+
+  #supersede(key: string): KeptResult | undefined {
     const result = this.#kept.get(key);
     if (result === undefined) return this.#superseded.get(key);
     this.#kept.delete(key);
@@ -63,8 +89,8 @@ export class FollowedResults {
   }
 }
 
-function bytesOf(key: string, result: Uint8Array): number {
-  return ENTRY_BYTES + key.length + result.length;
+function bytesOf(key: string, result: KeptResult): number {
+  return key.length + result.bytes;
 }
 
 /** CRC-32C and FNV-1a. With only one of them, one change in four billion would be missed. */

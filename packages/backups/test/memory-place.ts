@@ -24,7 +24,8 @@ export function memoryPlace(encryptionKey?: string) {
     store: {
       name: 'memory',
       put: async (path, bytes) => void objects.set(path, { bytes, modifiedMs: 0 }),
-      get: async (path) => objects.get(path)?.bytes,
+      get: async (path, _, range) =>
+        objects.get(path)?.bytes.subarray(range?.offset, range && range.offset + range.length),
       delete: async (path) => void objects.delete(path),
       async list(folder) {
         const below = [...objects]

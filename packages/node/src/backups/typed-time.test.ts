@@ -129,3 +129,7 @@ test('any text gives a time or InvalidArgument', () => {
     { numRuns: 3000 },
   );
 });
+
+test('the refusal of a time that daylight saving skips names the zone', () => {
+  expect(() => parseTime('2026-03-29 02:30', NOW, ZONE)).toThrow(ZONE);
+});

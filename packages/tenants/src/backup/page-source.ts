@@ -1,4 +1,3 @@
-import { concat } from '@flotilla/bytes';
 import {
   type MemberServices,
   type Peers,
@@ -7,19 +6,12 @@ import {
   type RequestKind,
   servicesOf,
 } from '@flotilla/cluster/internal';
-import { malformedFrame, notReady } from '@flotilla/errors/internal';
+import { notReady } from '@flotilla/errors/internal';
 import { turn } from '@flotilla/runtime';
-import {
-  HASH_BYTES,
-  HASHED_PAGES_MAX,
-  PAGES_ANSWER,
-  PAGES_QUESTION,
-  type PagesAnswer,
-  type PagesQuestion,
-} from '../format/kept-pages.js';
-import { PAGE_BYTES } from '../format/page-sums.js';
+import { PAGES_ANSWER, PAGES_QUESTION, type PagesAnswer, type PagesQuestion } from '../format/kept-pages.js';
 import { STEP_PAGES } from '../healing/file-reading.js';
 import { groupOf, type TenantMember } from '../tenant-member.js';
+import { hashesOfPages, type Sha256 } from './page-hashes.js';
 
 const ASK_PAGES: RequestKind<PagesQuestion, PagesAnswer> = {
   id: RequestId.TenantKeptPages,
@@ -27,8 +19,6 @@ const ASK_PAGES: RequestKind<PagesQuestion, PagesAnswer> = {
   question: PAGES_QUESTION,
   answer: PAGES_ANSWER,
 };
-
-export type Sha256 = (bytes: Uint8Array) => Uint8Array;
 
 /** Serves the pages that a backup asks for, from whichever replica has them. */
 export class PageSource {
@@ -74,9 +64,8 @@ export class PageSource {
 
   /** See `OwnPages`. It needs no read index, since a version names one content. */
   async answerIfHere(group: number, question: PagesQuestion): Promise<PagesAnswer | undefined> {
-    const { node, replicas, runtime } = this.#member;
-    // A backup asks for many pages at once. Calls get the thread between the reads.
-    await (this.#lastTurn = this.#lastTurn.then(() => turn(runtime)));
+    const { node, replicas } = this.#member;
+    await this.#nextTurn();
     const replica = replicas.find(group);
     if (replica === undefined) return undefined;
     if (question.passedOver.includes(node.nodeId)) {
@@ -87,10 +76,18 @@ export class PageSource {
     return answer?.kind === 'pages' && answer.bytes.length > 0 ? answer : undefined;
   }
 
+  /** A backup asks for many pages at once. Calls get the thread between its reads. */
+  #nextTurn(): Promise<void> {
+    return (this.#lastTurn = this.#lastTurn.then(() => turn(this.#member.runtime)));
+  }
+
   async #answerHere(group: number, question: PagesQuestion): Promise<PagesAnswer> {
     const { part } = question;
     const bytes = await (part?.kind === 'hashes'
-      ? this.#hashes(group, question, part)
+      ? hashesOfPages(part, this.#sha256, async (done, count) => {
+          await this.#nextTurn();
+          return await this.#read(group, { ...question, page: question.page + done }, count);
+        })
       : this.#read(group, question, Math.min(part?.count ?? STEP_PAGES, STEP_PAGES)));
     return bytes === undefined ? { kind: 'lost' } : { kind: 'pages', node: this.#member.node.nodeId, bytes };
   }
@@ -101,24 +98,5 @@ export class PageSource {
     const { kept, large, directory } = await replicas.caughtUp(node, group, signal);
     const isUnfinished = large.isUnfinished(key) && directory.get(key)?.version === version;
     return isUnfinished ? new Uint8Array(0) : kept.read(key, version, page, count);
-  }
-
-  async #hashes(
-    group: number,
-    question: PagesQuestion,
-    { count, chunkPages }: { readonly count: number; readonly chunkPages: number },
-  ): Promise<Uint8Array | undefined> {
-    if (count > HASHED_PAGES_MAX || STEP_PAGES % chunkPages !== 0)
-      throw malformedFrame(`a backup asks for hashes of ${count} pages in chunks of ${chunkPages}`);
-    const hashes: Uint8Array[] = [];
-    for (let done = 0; done < count; done += STEP_PAGES) {
-      if (done > 0) await turn(this.#member.runtime);
-      const page = question.page + done;
-      const bytes = await this.#read(group, { ...question, page }, Math.min(STEP_PAGES, count - done));
-      if (bytes === undefined || bytes.length === 0) return bytes;
-      for (let at = 0; at < bytes.length; at += chunkPages * PAGE_BYTES)
-        hashes.push(this.#sha256(bytes.subarray(at, at + chunkPages * PAGE_BYTES)).subarray(0, HASH_BYTES));
-    }
-    return concat(hashes);
   }
 }

@@ -37,6 +37,34 @@ describe('a registered key', () => {
     expect(seen).toEqual(['old', 'new', 'delete', 'old']);
   });
 
+  test.each([
+    ['its leader dies', 0],
+    ['a write times out', 40_000],
+  ])('ends with the last of many updates while %s, and skips those that nobody needs', async (_, outageMs) => {
+    const cluster = await start(5);
+    const [client, reader] = [await cluster.connect(), await cluster.connect()];
+    const registration = await cluster.settle(client.register('cursor', '0', { ttlMs: 600_000 }));
+    const { seen } = loopOver(reader.watch('cursor').events(), ({ type, kv }) =>
+      type === 'put' ? Number(kv.text()) : -1,
+    );
+    for (const [round, name] of ['n1', 'n2', 'n3'].entries()) {
+      const down = outageMs === 0 ? [name] : ['n1', 'n2', 'n3'].filter((other) => other !== name);
+      const updates = [];
+      for (let step = 1; step <= 20; step++) {
+        if (step === 4) for (const each of down) cluster.node(each).crash('none');
+        updates.push(registration.update(String(20 * round + step)));
+        await cluster.virtual.advance(step % 2 === 0 ? 16 : 0);
+      }
+      await cluster.virtual.advance(outageMs);
+      for (const each of down) await cluster.node(each).start();
+      await cluster.settle(Promise.all(updates));
+      await cluster.virtual.advance(10_000);
+      expect((await cluster.settle(client.get('cursor')))?.text()).toBe(String(20 * round + 20));
+    }
+    expect(seen).toEqual(seen.toSorted((a, b) => a - b));
+    expect(seen.length).toBeLessThan(45);
+  });
+
   test('is never absent after an outage longer than its lease', async () => {
     const cluster = await start(3);
     const client = await cluster.connect();

@@ -30,7 +30,10 @@ export function bytesOf(value: BytesLike, argument: string): Uint8Array {
     throw badArgument(argument, 'be well-formed text: half of a surrogate pair cannot be stored', value);
   }
   if (isBytes(value)) return value;
-  const advice = argument === 'value' && value !== undefined ? ' (client.json() stores other values)' : '';
+  const advice =
+    argument === 'value' && value !== undefined
+      ? ' (use JSON.stringify for other values, or client.json() for put and get)'
+      : '';
   throw badArgument(argument, `be a string or a Uint8Array${advice}`, value);
 }
 

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { keepFromProxies } from '@flotilla/errors/internal';
-import { type Compare, putOperation } from '@flotilla/protocol';
+import { type Compare, putOperation, type TxnOperation } from '@flotilla/protocol';
 import { checkCallerInput } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { ClientCore } from '../core/client-core.js';
@@ -9,6 +9,7 @@ import type { CallOptions, KeyCallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
 import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
+import { isPassing } from '../request/retry-rules.js';
 
 /** Options for `register`. */
 export interface RegisterOptions extends KeyCallOptions {
@@ -21,7 +22,10 @@ export interface RegisterOptions extends KeyCallOptions {
  * written again.
  */
 export interface Registration extends AsyncDisposable {
-  /** Changes the value. Rejects with KeyspaceDropped if a drop has ended the registration. */
+  /**
+   * Changes the value. The last call wins, also without `await`: one write is in flight, and a later value replaces the
+   * one that waits. Rejects if the write is refused, and with KeyspaceDropped if a drop has ended the registration.
+   */
   update(value: BytesLike): Promise<void>;
   /** Deletes the key. Never rejects: a key that cannot be deleted now is gone after its time to live. */
   release(): Promise<void>;
@@ -41,6 +45,12 @@ export class KeptRegistration implements Registration {
   readonly #request: LeaseRequest;
   readonly #end: AbortController;
   #value: Uint8Array;
+  /** The value of the last write that has succeeded. */
+  #stored: Uint8Array;
+  /** Resolves when all writes that have been queued have ended. They run one after the other. */
+  #writes: Promise<unknown> = Promise.resolve();
+  /** The update that waits for its turn. */
+  #nextUpdate: Promise<void> | undefined;
   #grant: Grant;
   /** The revision of the last write of the key by this registration. */
   #writtenAt: number;
@@ -54,7 +64,7 @@ export class KeptRegistration implements Registration {
     this.#parts = parts;
     this.#request = request;
     this.#end = linkedAbort(parts.long.closing);
-    this.#value = value;
+    this.#value = this.#stored = value;
     this.#grant = grant;
     this.#writtenAt = grant.revision;
     void this.#keep();
@@ -83,11 +93,15 @@ export class KeptRegistration implements Registration {
 
   async #keep(): Promise<void> {
     const { signal } = this.#end;
-    let isCurrent = true;
     while (!signal.aborted) {
       try {
-        if (isCurrent) await this.#untilLost();
-        isCurrent = await this.#writeAgain();
+        await this.#untilLost();
+        await this.#inTurn(() => {
+          // An absent key compares as 0.
+          const operand = this.#writtenAt + 1;
+          const { key } = this.#request;
+          return this.#writeOnNewLease([{ key, end: undefined, target: 'mod', relation: 'less', operand }]);
+        });
       } catch (error) {
         if (isFlotillaError(error, 'KeyspaceDropped')) return this.#dropped(error);
         await pause(this.#parts.kept.runtime, RETRY_MS, signal);
@@ -111,41 +125,64 @@ export class KeptRegistration implements Registration {
     }
   }
 
-  /** Moves the key to a new lease, unless another client has written it. Returns false if `update` ran meanwhile. */
-  async #writeAgain(): Promise<boolean> {
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#writes.then(work);
+    this.#writes = done.catch(() => undefined);
+    return done;
+  }
+
+  /** Moves to a new lease, and puts the key on it if the conditions hold. */
+  async #writeOnNewLease(compares: readonly Compare[]): Promise<void> {
     const { signal } = this.#end;
-    const { key } = this.#request;
     const value = this.#value;
-    // An absent key compares as 0.
-    const operand = this.#writtenAt + 1;
-    const isOwnOrAbsent = { key, end: undefined, target: 'mod', relation: 'less', operand } as const;
-    const grant = await write(this.#parts.kept, this.#request, value, [isOwnOrAbsent], { signal });
+    const grant = await write(this.#parts.kept, this.#request, value, compares, { signal });
     // The old lease ends only now, so a key that has survived an outage is never absent.
     void this.#grant.lease.release();
     this.#grant = grant;
-    if (grant.answer.succeeded) this.#writtenAt = grant.revision;
+    if (grant.answer.succeeded) [this.#writtenAt, this.#stored] = [grant.revision, value];
     if (signal.aborted) void grant.lease.release();
-    return value === this.#value;
   }
 
   async update(value: BytesLike): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
-    const { keyspace, key } = this.#request;
-    const { lease } = this.#grant;
     const bytes = copiedBytesOf(value, 'value');
-    const success = [putOperation(key, bytes, { lease: lease.id })];
-    const operation = { kind: 'txn', compares: [], success, failure: [] } as const;
     // A value that is too large must not replace the one that is written again.
-    checkCallerInput({ keyspace, operation }, bytes.length);
+    checkCallerInput({ keyspace: this.#request.keyspace, operation: this.#putOf(bytes) }, bytes.length);
     this.#value = bytes;
-    if (lease.isLost || lease.isReleased) return;
-    try {
-      const { revision } = await this.#parts.calls.txn(operation, keyspace, lease.id);
-      this.#writtenAt = Math.max(this.#writtenAt, revision);
-    } catch (error) {
-      // The key is written again as soon as the loss is noticed, with this value.
-      if (!isFlotillaError(error, 'LeaseExpired')) throw error;
+    const update = (this.#nextUpdate ??= this.#inTurn(() => {
+      this.#nextUpdate = undefined;
+      return this.#writeNewest();
+    }));
+    // During an interruption, the caller does not wait for the key to be written again.
+    if (!this.#grant.lease.isLost) await update;
+  }
+
+  /**
+   * Repeats the write while it fails for a passing reason. A lost lease ends that, since `#keep` then writes the key.
+   */
+  async #writeNewest(): Promise<void> {
+    const { signal } = this.#end;
+    for (let mayLandLate = false; this.#stored !== this.#value && !signal.aborted;) {
+      const [{ lease }, value] = [this.#grant, this.#value];
+      if (lease.isLost || lease.isReleased) return;
+      try {
+        // A write that has timed out could overwrite a later one. It cannot once its lease has ended.
+        if (mayLandLate) return await this.#writeOnNewLease([]);
+        const { revision } = await this.#parts.calls.txn(this.#putOf(value), this.#request.keyspace, lease.id);
+        [this.#writtenAt, this.#stored] = [revision, value];
+        return;
+      } catch (error) {
+        if (isFlotillaError(error, 'LeaseExpired')) return;
+        if (!isFlotillaError(error) || !isPassing(error)) throw error;
+        mayLandLate ||= error.outcome === 'unknown';
+        await pause(this.#parts.kept.runtime, RETRY_MS, signal);
+      }
     }
+  }
+
+  #putOf(value: Uint8Array): TxnOperation {
+    const success = [putOperation(this.#request.key, value, { lease: this.#grant.lease.id })];
+    return { kind: 'txn', compares: [], success, failure: [] };
   }
 
   release(): Promise<void> {

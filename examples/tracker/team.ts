@@ -2,8 +2,7 @@
 import { desc, eq, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/durable-sqlite';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
-import type { EffectContext } from 'flotilla';
-import type { Database, SqlCalls } from 'flotilla/sqlite';
+import type { Database, DatabaseEffectContext } from 'flotilla/sqlite';
 import type { user } from './user.ts';
 
 type Db = Database<{ commands: typeof commands; effects: typeof effects }, { user: typeof user }>;
@@ -79,11 +78,7 @@ export const queries = {
 
 export const effects = {
   /** Stands for a language model. Another attempt writes over what an interrupted one has left. */
-  async answer(
-    this: EffectContext & { instance: SqlCalls<typeof commands> },
-    id: number,
-    question: string,
-  ): Promise<void> {
+  async answer(this: DatabaseEffectContext<typeof commands>, id: number, question: string): Promise<void> {
     const pieces = [...`Nobody has ever asked me "${question}" before.`];
     for (const [at, piece] of pieces.entries()) {
       await this.instance.write(id, at, piece);

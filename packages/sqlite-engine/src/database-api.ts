@@ -49,7 +49,22 @@ export interface Statement<Row> {
   setAllowUnknownNamedParameters(isOn: boolean): void;
 }
 
-/** The rows of a statement, as the driver `drizzle-orm/durable-sqlite` reads them. */
+/** The rows of a statement, as the cursor of a Durable Object has them. All ways to read them share one position. */
+export interface SqlCursor<Row = Record<string, SqlValue>> extends IterableIterator<Row, undefined> {
+  /** The rows that are left. */
+  toArray(): Row[];
+  /** The only row that is left. Throws InvalidArgument if there is none, or more than one. */
+  one(): Row;
+  /** The rows that are left, as arrays of values. */
+  raw<Values = SqlValue[]>(): IterableIterator<Values, undefined> & { toArray(): Values[] };
+  readonly columnNames: string[];
+  /** The rows that the statement has inserted, updated or deleted, without those of indexes and triggers. */
+  readonly rowsWritten: number;
+  /** Throws InvalidArgument, since `node:sqlite` does not tell how many rows a statement has scanned. */
+  readonly rowsRead: never;
+}
+
+/** The part of `SqlCursor` that the driver `drizzle-orm/durable-sqlite` reads. @deprecated Use `SqlCursor` */
 export interface DrizzleCursor {
   toArray(): Record<string, unknown>[];
   next(): IteratorResult<Record<string, unknown>>;
@@ -102,8 +117,13 @@ export interface Database<Code = unknown, Receivers = unknown> {
   exec(sql: string): void;
   /** Calls `work`, and undoes its writes if it throws. Calls may be nested. */
   transactionSync<Result>(work: () => Result): Result;
-  /** For `drizzle(db)` of `drizzle-orm/durable-sqlite`. */
-  readonly sql: { exec(sql: string, ...parameters: SqlParameters): DrizzleCursor };
+  /** As `ctx.storage.sql` of a Durable Object, and so also for `drizzle(db)` of `drizzle-orm/durable-sqlite`. */
+  readonly sql: {
+    /** Runs one or several statements. The parameters and the cursor belong to the last one. */
+    exec<Row = Record<string, SqlValue>>(sql: string, ...parameters: SqlParameters): SqlCursor<Row>;
+    /** In bytes. */
+    readonly databaseSize: number;
+  };
 }
 
 /** Synchronous functions of the database, by name. */

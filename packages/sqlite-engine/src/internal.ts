@@ -23,6 +23,7 @@ export type {
   DrizzleCursor,
   SqlCalls,
   SqlColumn,
+  SqlCursor,
   SqlFunctions,
   SqlInput,
   SqlParameters,

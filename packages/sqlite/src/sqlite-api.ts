@@ -7,6 +7,7 @@ export type {
   DrizzleCursor,
   SqlCalls,
   SqlColumn,
+  SqlCursor,
   SqlFunctions,
   SqlInput,
   SqlParameters,

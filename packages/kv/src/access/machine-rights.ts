@@ -72,7 +72,9 @@ export class InstanceRights {
   }
 
   toFollow(): string | undefined {
-    return this.#grants.some(({ follow }) => follow === true) ? undefined : `follow ${this.#place}`;
+    return this.#grants.some(({ follow }) => follow === true)
+      ? undefined
+      : `follow the whole state of ${this.#place} (to follow a query, as a database requires, give the option query)`;
   }
 
   get #place(): string {

@@ -122,7 +122,8 @@ export class ActionRecorder implements RecordedActions {
       this.#callsOfTimers.set(dueTimer, call);
     }
     const action = (method: Method, args: unknown[]): never => {
-      if (this.#running !== call) throw invalidArgument('db', 'can be used only until its command or query returns');
+      if (this.#running !== call)
+        throw invalidArgument('db', 'db and its statements can be used only until its command or query returns');
       checkSize('the timers, effects and messages of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
       return this.#record(call, method, args, now) as never;
     };

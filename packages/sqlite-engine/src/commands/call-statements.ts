@@ -199,7 +199,8 @@ export class CallStatements {
   }
 
   #checkRunning(): void {
-    if (this.#hasEnded) throw invalidArgument('db', 'can be used only until its command or query returns');
+    if (this.#hasEnded)
+      throw invalidArgument('db', 'db and its statements can be used only until its command or query returns');
     this.#database.checkMayGoOn?.();
   }
 

@@ -3,14 +3,7 @@ import { checkOptions, check, FLAG, invalidArgument } from '@flotilla/errors/int
 import { systemRuntime } from '@flotilla/runtime/system';
 import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
-import type {
-  Database,
-  DrizzleCursor,
-  SqlColumn,
-  SqlParameters,
-  Statement,
-  StatementOptions,
-} from '../database-api.js';
+import type { Database, SqlColumn, SqlParameters, Statement, StatementOptions } from '../database-api.js';
 import {
   CallStatements,
   type CallTarget,
@@ -19,6 +12,7 @@ import {
   type Method,
   type RunOptions,
 } from './call-statements.js';
+import { DurableObjectSql } from './durable-object-sql.js';
 import { checkSynchronous } from './synchronous.js';
 
 const OPTION_RULES = {
@@ -60,7 +54,7 @@ function databaseOf(run: CallStatements): Database {
       for (const sql of statementsOf(script)) run.runPlain(sql);
     },
     transactionSync: (work) => run.nested(work),
-    sql: { exec: (sql, ...parameters) => cursorOf(prepare(sql, { returnArrays: true }), parameters) },
+    sql: new DurableObjectSql(run),
   };
 }
 
@@ -132,15 +126,4 @@ class StatementHandle<Row> implements Statement<Row> {
   #execute(method: Method, parameters: SqlParameters): Executed {
     return this.#run.execute(this.sourceSQL, method, bindingsOf(parameters), this.#options);
   }
-}
-
-/** The statement runs at once, and only then does Drizzle say whether it wants arrays or objects. */
-function cursorOf(statement: Statement<unknown[]>, parameters: SqlParameters): DrizzleCursor {
-  const rows = statement.all(...parameters);
-  const toArray = (): Record<string, unknown>[] => {
-    const names = rows.length === 0 ? [] : statement.columns().map(({ name }) => name);
-    return rows.map((row) => Object.fromEntries(names.map((name, at) => [name, row[at]])));
-  };
-  let objects: Iterator<Record<string, unknown>> | undefined;
-  return { toArray, next: () => (objects ??= toArray().values()).next(), raw: () => ({ toArray: () => rows }) };
 }

@@ -13,6 +13,7 @@ export function checkSynchronous<Result>(result: Result, what: string): Result {
   throw invalidArgument(
     'function',
     `${what} must be synchronous, and this one returned a promise, or something else with "then". ` +
+      'Move work that awaits, such as fetch, into an effect or into the caller. ' +
       'End a query of Drizzle with all(), get(), run() or sync()',
   );
 }

@@ -141,7 +141,8 @@ export class PlainConnection {
       statement === undefined
         ? tokens.some((token, at) => tokens[at - 1] === ';' && token !== ';')
         : firstToken(sql.slice(statement.sourceSQL.length)) !== undefined;
-    if (hasMore) throw invalidArgument('sql', `${shown(sql)} has several statements; use exec for those`);
+    if (hasMore)
+      throw invalidArgument('sql', `${shown(sql)} has several statements; use db.exec or db.sql.exec for those`);
     const compiled = {
       sql,
       kind,

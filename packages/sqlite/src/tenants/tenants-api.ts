@@ -6,6 +6,18 @@ import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqli
 
 export type { CopyFromOptions, CopyToOptions, RestoreReport } from '@flotilla/machine';
 
+/**
+ * `this` in an effect of a database. Within `defineDatabase` it is inferred. An effect in a module of its own declares
+ * it: `async notify(this: DatabaseEffectContext<typeof commands>, id: number)`.
+ */
+export interface DatabaseEffectContext<
+  Commands extends object,
+  Queries extends object = Record<never, never>,
+> extends EffectContext {
+  /** The commands and queries of the tenant that has ordered the effect. */
+  readonly instance: SqlCalls<Commands> & SqlCalls<Queries>;
+}
+
 /** The argument of `defineDatabase`. */
 export interface DatabaseDefinition<Commands extends SqlFunctions, Queries extends SqlFunctions> extends Pick<
   SqliteDefinition<Commands, Queries>,
@@ -15,9 +27,7 @@ export interface DatabaseDefinition<Commands extends SqlFunctions, Queries exten
    * Asynchronous functions that commands order with `db.effect`. They run on the event loop, and may call their tenant
    * as `this.instance`.
    */
-  readonly effects?:
-    | (Effects & ThisType<EffectContext & { readonly instance: SqlCalls<Commands> & SqlCalls<Queries> }>)
-    | undefined;
+  readonly effects?: (Effects & ThisType<DatabaseEffectContext<Commands, Queries>>) | undefined;
   /**
    * The module that exports `commands` and `queries`, as a URL or a path. With it, they run in threads, and a slow one
    * delays only its own tenant. Without it, they run on the event loop.

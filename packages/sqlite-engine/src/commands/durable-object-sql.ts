@@ -1,0 +1,95 @@
+// `db.sql`, after the documentation of the SQL API of Durable Objects.
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { Database, SqlCursor, SqlParameters, SqlValue } from '../database-api.js';
+import { type Bindings, bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
+import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
+import type { CallStatements, RunOptions } from './call-statements.js';
+
+const AS_ARRAYS: RunOptions = { ...DEFAULT_NAME_RULES, readBigInts: false, returnArrays: true };
+const NO_BINDINGS: Bindings = bindingsOf([]);
+const SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
+
+type Sql = Database['sql'];
+
+export class DurableObjectSql implements Sql {
+  readonly #run: CallStatements;
+
+  constructor(run: CallStatements) {
+    this.#run = run;
+  }
+
+  /** It needs no `this`, so a program may take it from `db.sql`. */
+  readonly exec: Sql['exec'] = <Row>(script: string, ...parameters: SqlParameters): SqlCursor<Row> => {
+    const run = this.#run;
+    run.checkSql(script);
+    const earlier = script.includes(';') ? [...statementsOf(script)] : [];
+    const last = earlier.pop() ?? script;
+    if (earlier.some((sql) => parameterNamesOf(sql).length > 0))
+      throw invalidArgument('parameters', 'only the last statement of db.sql.exec may have parameters');
+    for (const sql of earlier) run.runPlain(sql);
+    return new Cursor(run, last, bindingsOf(parameters));
+  };
+
+  get databaseSize(): number {
+    return (this.#run.execute(SIZE, 'get', NO_BINDINGS, AS_ARRAYS).rows[0] as [number])[0];
+  }
+}
+
+/** The statement runs to its end at once, since only its reader says whether it wants arrays or objects. */
+class Cursor<Row> implements SqlCursor<Row> {
+  readonly rowsWritten: number;
+  readonly #sql: string;
+  readonly #rows: ArrayIterator<SqlValue[]>;
+  readonly #columns: () => string[];
+  #names: string[] | undefined;
+
+  constructor(run: CallStatements, sql: string, bindings: Bindings) {
+    const { kind, hasReturning } = run.compile(sql);
+    // With RETURNING, each changed row gives one row. Otherwise only `run` counts the changes.
+    const { rows, changes } = run.execute(sql, kind === 'rows' && !hasReturning ? 'run' : 'all', bindings, AS_ARRAYS);
+    this.rowsWritten = kind !== 'rows' ? 0 : hasReturning ? rows.length : Number(changes);
+    this.#sql = sql;
+    this.#rows = (rows as SqlValue[][]).values();
+    this.#columns = () =>
+      run
+        .compile(sql)
+        .statement?.columns()
+        .map(({ name }) => name) ?? [];
+  }
+
+  get columnNames(): string[] {
+    return (this.#names ??= this.#columns());
+  }
+
+  get rowsRead(): never {
+    const advice = 'Count the rows of toArray() instead, or use rowsWritten';
+    throw invalidArgument('rowsRead', `node:sqlite does not tell how many rows a statement has scanned. ${advice}`);
+  }
+
+  next(): IteratorResult<Row, undefined> {
+    const next = this.#rows.next();
+    return next.done === true ? next : { done: false, value: this.#objectOf(next.value) };
+  }
+
+  toArray(): Row[] {
+    return Array.from(this.#rows, (values) => this.#objectOf(values));
+  }
+
+  one(): Row {
+    const rows = this.toArray();
+    if (rows.length === 1) return rows[0] as Row;
+    throw invalidArgument('sql', `one() needs exactly one row, and ${shown(this.#sql)} has ${rows.length}`);
+  }
+
+  raw<Values>(): ArrayIterator<Values> {
+    return this.#rows as ArrayIterator<Values>;
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+
+  #objectOf(values: readonly SqlValue[]): Row {
+    return Object.fromEntries(this.columnNames.map((name, at) => [name, values[at]])) as Row;
+  }
+}

@@ -49,14 +49,18 @@ export interface Statement<Row> {
   setAllowUnknownNamedParameters(isOn: boolean): void;
 }
 
+export interface RawRows<Values> extends IterableIterator<Values, undefined> {
+  toArray(): Values[];
+}
+
 /** The rows of a statement, as the cursor of a Durable Object has them. All ways to read them share one position. */
-export interface SqlCursor<Row = Record<string, SqlValue>> extends IterableIterator<Row, undefined> {
+export interface SqlCursor<Row = Record<string, unknown>> extends IterableIterator<Row, undefined> {
   /** The rows that are left. */
   toArray(): Row[];
   /** The only row that is left. Throws InvalidArgument if there is none, or more than one. */
   one(): Row;
   /** The rows that are left, as arrays of values. */
-  raw<Values = SqlValue[]>(): IterableIterator<Values, undefined> & { toArray(): Values[] };
+  raw<Values = unknown[]>(): RawRows<Values>;
   readonly columnNames: string[];
   /** The rows that the statement has inserted, updated or deleted, without those of indexes and triggers. */
   readonly rowsWritten: number;
@@ -120,7 +124,7 @@ export interface Database<Code = unknown, Receivers = unknown> {
   /** As `ctx.storage.sql` of a Durable Object, and so also for `drizzle(db)` of `drizzle-orm/durable-sqlite`. */
   readonly sql: {
     /** Runs one or several statements. The parameters and the cursor belong to the last one. */
-    exec<Row = Record<string, SqlValue>>(sql: string, ...parameters: SqlParameters): SqlCursor<Row>;
+    exec<Row = Record<string, unknown>>(sql: string, ...parameters: SqlParameters): SqlCursor<Row>;
     /** In bytes. */
     readonly databaseSize: number;
   };

@@ -1,6 +1,6 @@
 // `db.sql`, after the documentation of the SQL API of Durable Objects.
 import { invalidArgument, shown } from '@flotilla/errors/internal';
-import type { Database, SqlCursor, SqlParameters, SqlValue } from '../database-api.js';
+import type { Database, RawRows, SqlCursor, SqlParameters, SqlValue } from '../database-api.js';
 import { type Bindings, bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
 import type { CallStatements, RunOptions } from './call-statements.js';
@@ -81,8 +81,8 @@ class Cursor<Row> implements SqlCursor<Row> {
     throw invalidArgument('sql', `one() needs exactly one row, and ${shown(this.#sql)} has ${rows.length}`);
   }
 
-  raw<Values>(): ArrayIterator<Values> {
-    return this.#rows as ArrayIterator<Values>;
+  raw<Values>(): RawRows<Values> {
+    return this.#rows as RawRows<Values>;
   }
 
   [Symbol.iterator](): this {

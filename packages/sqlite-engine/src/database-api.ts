@@ -49,6 +49,7 @@ export interface Statement<Row> {
   setAllowUnknownNamedParameters(isOn: boolean): void;
 }
 
+/** The result of `raw` of a cursor. */
 export interface RawRows<Values> extends IterableIterator<Values, undefined> {
   toArray(): Values[];
 }

@@ -21,6 +21,7 @@ export { temporaryObjects } from './connection/temporary-objects.js';
 export type {
   Database,
   DrizzleCursor,
+  RawRows,
   SqlCalls,
   SqlColumn,
   SqlCursor,

@@ -5,6 +5,7 @@ import type { SqlCalls, SqlFunctions } from '@flotilla/sqlite-engine/internal';
 export type {
   Database,
   DrizzleCursor,
+  RawRows,
   SqlCalls,
   SqlColumn,
   SqlCursor,

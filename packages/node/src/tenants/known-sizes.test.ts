@@ -10,5 +10,6 @@ test.each([
   const storage = { machineFolders: { usage: async () => ({ freeBytes }) } } as NodeStorage;
   expect(await withKnownSizes(storage, { kept: { diskBytesOf: () => 0 } as never }).machineFolders?.usage?.()).toEqual({
     freeBytes: usable,
+    reservedBytes: freeBytes - usable,
   });
 });

@@ -82,7 +82,8 @@ class Cursor<Row> implements SqlCursor<Row> {
   }
 
   raw<Values>(): RawRows<Values> {
-    return this.#rows as RawRows<Values>;
+    // Node 22 and Deno give each iterator of an array the method `toArray`.
+    return this.#rows as Iterator<unknown> as RawRows<Values>;
   }
 
   [Symbol.iterator](): this {

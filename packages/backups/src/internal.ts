@@ -4,6 +4,7 @@ export type { ByteRange, Listing, ObjectStore, StoredObject } from './store/obje
 export { type ListedPoint, listPoints } from './reader/list-points.js';
 export { openPoint, type PointOptions, type RestorePoint } from './reader/open-point.js';
 export { AutomaticBackups } from './schedule/automatic-backups.js';
+export { type OwnFolder, readRecord } from './schedule/backup-record.js';
 export type { BackupSettings, BackupsReport } from './schedule/backup-settings.js';
 export { retentionOf } from './schedule/retention.js';
 export { OUTPUT_LIMITS } from './writer/run-output.js';

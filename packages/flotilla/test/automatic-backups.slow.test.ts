@@ -231,3 +231,34 @@ test('a folder that is not shared, and one that cannot be written, are problems 
   const [again] = await Promise.all([0, 1].map((place) => start(place, {}, { to: at(`backups of ${place}`) })));
   await until('the other member is named', async () => (await kindsOf(again!)).join() === 'backup_not_shared');
 });
+
+test('backups go on after a restart at a full quota', async () => {
+  const { start, nextRun } = await scene(1);
+  const first = await start(0);
+  await (await first.member.client()).put('large', new Uint8Array(900_000));
+  await first.member.stop();
+  const { member } = await start(0, { quotaBytes: 500_000 });
+  await expect((await member.client()).put('more', 'x')).rejects.toMatchObject({ code: 'QuotaExceeded' });
+  await nextRun();
+});
+
+test('a member that lacks the key of the others writes nothing, and neither do all without the key', async () => {
+  const { start, nextRun, objects, events } = await scene(3);
+  const encryptionKey = 'k'.repeat(32);
+  const failures = () => events.filter(({ event }) => event === 'backup.failed').length;
+  const odd = start(2, {}, { encryptionKey: 'x'.repeat(32) });
+  const members = await Promise.all([start(0, {}, { encryptionKey }), start(1, {}, { encryptionKey }), odd]);
+  await nextRun();
+  for (const place of [0, 1]) {
+    await members[place]!.member.stop();
+    members[place] = await start(place, {}, { encryptionKey });
+  }
+  await until('the odd member has refused', () => failures() > 0);
+  await nextRun();
+  expect((await members[0]!.problems()).map(({ kind }) => kind)).toContain('backup_not_shared');
+  await Promise.all(members.map(({ member }) => member.stop()));
+  const before = failures();
+  await Promise.all([0, 1, 2].map((place) => start(place)));
+  await until('they have refused', () => failures() > before + 2);
+  expect(objects('*/*')).toHaveLength(1);
+});

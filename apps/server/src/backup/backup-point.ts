@@ -1,4 +1,5 @@
 // How commands choose a point of automatic backups, and what they say about it.
+import type { FlotillaClient } from '@flotilla/client';
 import { BACKUP_VARIABLES, denoHere, PATH_HOST, type PathHost } from '@flotilla/node/internal';
 import {
   backupAccessFromEnvironment,
@@ -48,13 +49,13 @@ export function accessFromEnvironment(): BackupAccess {
 export async function openSource(
   location: string,
   { at, cluster, json }: PointOptions,
-  preferredCluster?: string,
+  client?: FlotillaClient,
 ): Promise<string | ChosenPoint> {
   if ((await fileAt(location, { at, cluster }, SILENT_HOST)) !== undefined) return location;
   // The search may fail because of the zone, so the zone is named first.
   if (at !== undefined && json !== true) explainTime(at);
   const choice = { at, cluster, ...accessFromEnvironment() };
-  return await choosePoint(location, choice, { signal: interruption(), preferredCluster });
+  return await choosePoint(location, choice, { signal: interruption(), client });
 }
 
 function explainTime(at: string): void {

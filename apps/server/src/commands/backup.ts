@@ -133,6 +133,7 @@ function inspectCommand(): Command {
         access: accessJson(content.access),
         ...pointJson(source),
       };
+      if (typeof source !== 'string' && !source.facts.isComplete) process.exitCode = ExitCode.storage;
       if (options.json === true) return json(result);
       for (const text of pointLines(source)) line(text);
       process.stdout.write(summaryText(content, work.counts));

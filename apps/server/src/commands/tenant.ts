@@ -208,10 +208,12 @@ function copyFromCommand(): Command {
         withTenants(options, async (client, database, totals) => {
           const key = checkTenantKey(given, database);
           const replaced = (await factsOfTenant(client, key)) !== undefined;
-          const source = await openSource(file, options, client.clusterId);
+          const source = await openSource(file, options, client);
           const from = typeof source === 'string' ? resolve(source) : source;
           const by =
-            typeof from === 'string' ? '' : ` by the point of ${timeText(from.facts.timeMs, from.facts.assumedZone)}`;
+            typeof from === 'string'
+              ? ''
+              : ` by the point of ${timeText(from.facts.timeMs, from.facts.assumedZone)}, of cluster ${from.facts.cluster}`;
           if (replaced && !(await confirmed(`Replace ${tenantName(key)}${by}?`, options))) return;
           const { bytes, warning, report } = await withPointProgress(from, options, (onProgress) =>
             copyFileToTenant(

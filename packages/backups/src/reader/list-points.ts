@@ -1,5 +1,5 @@
 import { invalidArgument, shown } from '@flotilla/errors/internal';
-import { byName, CLUSTER_FOLDER } from '../format/object-names.js';
+import { byName, CLUSTER_FOLDER, type IndexName } from '../format/object-names.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { listSeries, type Series } from '../store/series.js';
 
@@ -16,7 +16,7 @@ export interface ListedPoint {
 }
 
 export interface FoundPoint extends ListedPoint {
-  readonly index: { readonly series: Series; readonly name: string };
+  readonly index: IndexName & { readonly series: Series };
 }
 
 export interface ListOptions {
@@ -55,17 +55,13 @@ async function pointsOf(place: BackupPlace, cluster: string, { nowMs, signal }: 
     for (const index of await series.listIndexes(signal))
       if (index.kind !== 'partial') indexes.push({ ...index, series });
   let latestMs = 0;
-  return indexes.sort(byName).map(({ name, kind, series, timeMs }) => {
+  return indexes.sort(byName).map((index) => {
+    const { name, kind, series } = index;
     // A clock that was set back must not date a point before the earlier ones, whose writes it has. A time in the
     // future is plainly wrong, and must not hide the later points.
-    if (timeMs <= nowMs) latestMs = Math.max(latestMs, timeMs);
-    return {
-      cluster,
-      series: series.id.name,
-      path: series.indexPath(name),
-      timeMs: Math.max(latestMs, timeMs),
-      isComplete: kind === 'point',
-      index: { series, name },
-    };
+    const timeMs = Math.max(index.timeMs, latestMs + 1);
+    if (index.timeMs <= nowMs) latestMs = timeMs;
+    const path = series.indexPath(name);
+    return { cluster, series: series.id.name, path, timeMs, isComplete: kind === 'point', index };
   });
 }

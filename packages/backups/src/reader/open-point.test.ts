@@ -20,10 +20,10 @@ test('the last point at or before the time is taken, and a partial index is no p
   await expect(timeAt(99)).rejects.toMatchObject(refusalOf('at'));
 });
 
-test('a point from a clock that was set back is not taken for a time before its predecessor', async () => {
-  const { timeAt, place } = await placeWith([100, 300, 150]);
-  expect(await timeAt(200)).toBe(100);
-  expect((await listPoints(place, NOW)).map(({ timeMs }) => timeMs)).toEqual([100, 300, 300]);
+test('a point from a clock that was set back is taken only for its listed time, or as the newest', async () => {
+  const { timeAt, place } = await placeWith([100, 300, 150, 160]);
+  expect((await listPoints(place, NOW)).map(({ timeMs }) => timeMs)).toEqual([100, 300, 301, 302]);
+  expect(await Promise.all([200, 300, 500, 301, NOW.nowMs].map(timeAt))).toEqual([100, 300, 300, 301, 302]);
 });
 
 test('a point from the future does not hide the later points', async () => {
@@ -46,7 +46,17 @@ test('if several clusters have a point for the time, one must be chosen', async 
   await expect(timeAt(250)).rejects.toMatchObject(refusalOf('cluster'));
   expect(await clusterOf({ cluster: 'dd' })).toBe(restored);
   expect(await clusterOf({ cluster: CLUSTER })).toBe(CLUSTER);
-  expect(await clusterOf({ preferredCluster: restored })).toBe(restored);
-  await expect(clusterOf({ preferredCluster: CLUSTER })).rejects.toMatchObject(refusalOf('cluster'));
   await expect(clusterOf({ cluster: 'e' })).rejects.toMatchObject(refusalOf('cluster'));
+});
+
+test('a running cluster takes only its own points, unless another cluster is named', async () => {
+  const { place, addIndex, seriesAt } = await placeWith([200, 300]);
+  await addIndex(seriesAt(1, `${CLUSTER}-0000abcd`), 1, 100);
+  // A copy of its disks has written the second point.
+  const own = { folder: CLUSTER, number: 1, token: '0'.repeat(16), nextToken: undefined };
+  const timeOf = async (options: object) => (await openPoint(place, { ...NOW, own, ...options })).timeMs;
+  expect(await timeOf({})).toBe(200);
+  await expect(timeOf({ atMs: 150 })).rejects.toMatchObject(refusalOf('cluster'));
+  expect(await timeOf({ cluster: `${CLUSTER}-` })).toBe(100);
+  expect(await timeOf({ atMs: 150, own: { ...own, folder: 'new' } })).toBe(100);
 });

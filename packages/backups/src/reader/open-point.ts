@@ -1,5 +1,6 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import { damagedObject } from '../format/backup-errors.js';
+import { isForeign, type OwnFolder } from '../schedule/backup-record.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { IndexEntries } from '../store/index-entries.js';
 import { type FoundPoint, findPoints, type ListedPoint, type ListOptions } from './list-points.js';
@@ -8,8 +9,8 @@ import { type BytesOptions, pointBytes } from './point-bytes.js';
 export interface PointOptions extends ListOptions {
   /** The last point at or before this time is taken (default: the newest one). In ms since 1970. */
   readonly atMs?: number | undefined;
-  /** The id of the cluster that is meant if several have such a point. */
-  readonly preferredCluster?: string | undefined;
+  /** That of the running cluster. If it has points in the store, those of another are taken only with `cluster`. */
+  readonly own?: OwnFolder | undefined;
 }
 
 export interface RestorePoint extends ListedPoint {
@@ -40,31 +41,32 @@ export async function openPoint(place: BackupPlace, options: PointOptions): Prom
 
 /** The points of one cluster up to the time, of which there is at least one. */
 function choose(store: string, clusters: readonly FoundPoint[][], options: PointOptions): FoundPoint[] {
-  const { atMs = Infinity, preferredCluster } = options;
+  const { atMs = Infinity, nowMs, cluster, own } = options;
   if (clusters.length === 0)
     throw invalidArgument('from', `${store} has no backups. Is it the place that the option backups names?`);
-  const fitting = clusters
-    .map((points) => points.filter(({ timeMs }) => timeMs <= atMs))
-    .filter(({ length }) => length > 0);
-  const preferred = fitting.filter(
-    ([first]) => preferredCluster !== undefined && first?.cluster.startsWith(preferredCluster),
-  );
-  const [chosen, ...others] = preferred.length > 0 ? preferred : fitting;
-  if (chosen === undefined) {
+  // The true time of a point from a clock that was set back is unknown. So it is taken only if it is named exactly.
+  const fits = ({ timeMs, index }: FoundPoint): boolean =>
+    timeMs === atMs || (timeMs < atMs && (timeMs === index.timeMs || atMs >= nowMs));
+  const fitting = clusters.map((points) => points.filter(fits)).filter(({ length }) => length > 0);
+  if (fitting.length === 0) {
     const oldestMs = Math.min(...clusters.map(([first]) => (first as FoundPoint).timeMs));
     throw invalidArgument(
       'at',
       `${store} has no point at or before ${iso(atMs)}. The oldest one is from ${iso(oldestMs)}`,
     );
   }
-  if (others.length === 0) return chosen;
-  const choices = [chosen, ...others].map((points) => {
-    const { cluster, timeMs } = points.at(-1) as FoundPoint;
-    return `${cluster} (${iso(timeMs)})`;
-  });
+  const hasOwn =
+    own !== undefined && cluster === undefined && clusters.flat().some((point) => point.cluster === own.folder);
+  const isOwn = (point: FoundPoint): boolean => point.cluster === own?.folder && !isForeign(own, point.index);
+  const [chosen = [], ...others] = hasOwn ? [fitting.flat().filter(isOwn)] : fitting;
+  if (chosen.length > 0 && others.length === 0) return chosen;
+  const choices = fitting
+    .map((points) => points.at(-1) as FoundPoint)
+    .map((last) => `${last.cluster} (${iso(last.timeMs)})`);
+  const problem = hasOwn ? 'has no point of the running cluster for that time' : 'has backups of several clusters';
   throw invalidArgument(
     'cluster',
-    `${store} has backups of several clusters. Choose one with --cluster, or the option cluster: ${choices.join(', ')}`,
+    `${store} ${problem}. Choose a cluster with --cluster, or the option cluster: ${choices.join(', ')}`,
   );
 }
 

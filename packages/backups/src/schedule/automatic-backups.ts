@@ -1,11 +1,13 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { linkedAbort, pause } from '@flotilla/client/internal';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { hasLevel, statusesOf } from '@flotilla/client/internal/backup';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { type BackupRecord, HeldRecord, lockForWriting, readRecord } from './backup-record.js';
 import { BackupRuns } from './backup-runs.js';
-import type { BackupSettings, BackupsReport, LogBackups } from './backup-settings.js';
+import { type BackupSettings, type BackupsReport, keyIdOf, type LogBackups } from './backup-settings.js';
 
 /** How long one step may take, such as finding the moment or reading pages (ms). */
 const STEP_TIMEOUT_MS = 60_000;
@@ -13,10 +15,17 @@ const STEP_TIMEOUT_MS = 60_000;
 const RETRY_MS = { first: 5_000, max: 5 * 60_000 };
 /** Each member reads the record at this interval, or at `everyMs` (ms). */
 const WATCH_MS = 30_000;
+/** A new cluster reaches its level within this time. Only a longer wait is a failure (ms). */
+const LEVEL_WAIT_MS = 45_000;
+
+interface Member {
+  readonly client: FlotillaClient;
+  readonly nodeId: number;
+}
 
 export interface BackupHost {
   /** Resolves when the member belongs to a cluster. */
-  readonly member: (signal: AbortSignal) => Promise<{ readonly client: FlotillaClient; readonly nodeId: number }>;
+  readonly member: (signal: AbortSignal) => Promise<Member>;
   readonly ownPages: OwnPages;
   readonly runtime: Runtime;
   /** The release of the member. */
@@ -35,6 +44,7 @@ export class AutomaticBackups {
   /** `after` is the last point at that time. A later point makes the failure a thing of the past. */
   #failure: { readonly reason: string; readonly after: string | undefined } | undefined;
   #failuresInRow = 0;
+  #levelDueAt: number | undefined;
   #unreadable: string | undefined;
 
   constructor(settings: BackupSettings, host: BackupHost) {
@@ -55,6 +65,8 @@ export class AutomaticBackups {
       to: place.store.name,
       everyMs,
       isEncrypted: place.encryptionKey !== undefined,
+      keyId: keyIdOf(place),
+      keepMs: retention.keepMs,
       isWriter: this.#held !== undefined,
       cluster: record?.folder ?? null,
       lastGoodMs: record?.lastGoodMs ?? null,
@@ -70,20 +82,36 @@ export class AutomaticBackups {
   }
 
   async #keepWriting(signal: AbortSignal): Promise<void> {
-    const { runtime } = this.#host;
+    const { runtime, log } = this.#host;
     while (!signal.aborted) {
-      // Waiting for the lock fails only while the cluster cannot serve, which the status shows anyway.
-      await this.#writeUnderLock(signal).catch(() => undefined);
+      try {
+        const member = await this.#host.member(signal);
+        if (await this.#hasLevel(member.client, signal)) await this.#writeUnderLock(member, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#failure = { reason: toFlotillaError(error).message, after: this.#record?.lastPoint?.path };
+        this.#failuresInRow++;
+        log('warn', 'backup.failed', { error });
+      }
       const backoffMs = RETRY_MS.first * 2 ** Math.max(0, this.#failuresInRow - 1);
       await pause(runtime, Math.min(backoffMs, RETRY_MS.max, this.#settings.everyMs), signal);
     }
   }
 
-  /** A failed run gives up the lock, since another member may reach the store. */
-  async #writeUnderLock(stop: AbortSignal): Promise<void> {
-    const [settings, { runtime, log }] = [this.#settings, this.#host];
+  /** @throws {FlotillaError} NotReady if it has waited for long */
+  async #hasLevel(client: FlotillaClient, signal: AbortSignal): Promise<boolean> {
+    const { runtime } = this.#host;
+    const level = FeatureLevel.incrementalBackups;
+    const answers = await statusesOf({ client, runtime, signal, timeoutMs: STEP_TIMEOUT_MS });
+    if (answers.some((answer) => hasLevel(answer, level))) return true;
+    if (runtime.now() < (this.#levelDueAt ??= runtime.now() + LEVEL_WAIT_MS)) return false;
+    throw notReady(`automatic backups need cluster level ${level}. Finish the upgrade`);
+  }
+
+  /** A failed run gives up the lock, since another member may reach the store. Resolves if the lock is lost. */
+  async #writeUnderLock({ client, nodeId }: Member, stop: AbortSignal): Promise<void> {
+    const [settings, { runtime }] = [this.#settings, this.#host];
     const { everyMs } = settings;
-    const { client, nodeId } = await this.#host.member(stop);
     const lock = await lockForWriting(client, stop);
     const end = linkedAbort(stop, lock.signal);
     const { signal } = end;
@@ -105,10 +133,7 @@ export class AutomaticBackups {
         await pause(runtime, Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), signal);
       }
     } catch (error) {
-      if (signal.aborted) return;
-      this.#failure = { reason: toFlotillaError(error).message, after: this.#record?.lastPoint?.path };
-      this.#failuresInRow++;
-      log('warn', 'backup.failed', { error });
+      if (!signal.aborted) throw error;
     } finally {
       [this.#watched, this.#held] = [this.#record, undefined];
       end.abort();

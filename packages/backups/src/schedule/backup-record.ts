@@ -38,6 +38,9 @@ export interface BackupRecord {
   readonly lastGoodMs: number | undefined;
 }
 
+/** What tells the points of a running cluster from those of others. */
+export type OwnFolder = Pick<BackupRecord, 'folder' | 'number' | 'token' | 'nextToken'>;
+
 const RECORD: Codec<BackupRecord> = versioned(
   1,
   struct<BackupRecord>({
@@ -79,6 +82,11 @@ export async function readRecord(client: FlotillaClient, signal: AbortSignal): P
   };
 }
 
+/** Whether another cluster with the same id has written that index: one that was started from copies of the disks. */
+export function isForeign(own: OwnFolder, { number, token }: IndexName): boolean {
+  return number >= own.number && token !== (number === own.number ? own.token : own.nextToken);
+}
+
 /** The record, as the holder of the lock changes it. A change rejects once the lock is lost. */
 export class HeldRecord implements IndexNumbers {
   #current: BackupRecord;
@@ -98,12 +106,6 @@ export class HeldRecord implements IndexNumbers {
 
   get current(): BackupRecord {
     return this.#current;
-  }
-
-  /** Whether another cluster with the same id has written that index: one that was started from copies of the disks. */
-  isForeign({ number, token }: IndexName): boolean {
-    const own = this.#current;
-    return number >= own.number && token !== (number === own.number ? own.token : own.nextToken);
   }
 
   /** Leaves the folder to the other cluster. */

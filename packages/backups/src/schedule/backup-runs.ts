@@ -1,13 +1,14 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { byName, randomToken, seriesName } from '../format/object-names.js';
 import { type ListedIndex, listSeries, Series } from '../store/series.js';
 import { OpenSeries } from '../writer/open-series.js';
 import { RunOutput } from '../writer/run-output.js';
 import { type PointContext, writePoint } from '../writer/write-point.js';
-import type { HeldRecord } from './backup-record.js';
-import { type BackupsReport, type BackupSettings, type LogBackups } from './backup-settings.js';
+import { type HeldRecord, isForeign } from './backup-record.js';
+import { type BackupsReport, type BackupSettings, keyIdOf, type LogBackups } from './backup-settings.js';
 import { type ClockReading, clockOffsetMs } from './clock-offset.js';
-import { prune } from './prune.js';
+import { deleteSeries, type ListedSeries, planPruning, type Pruning } from './prune.js';
 
 /** A series also ends with so many indexes, which bounds its listing. */
 const INDEXES_MAX = 10_000;
@@ -22,12 +23,6 @@ export interface RunParts extends Omit<PointContext, 'timeMs'> {
   readonly log: LogBackups;
 }
 
-/** The series with the newest index. */
-interface NewestSeries {
-  readonly series: Series;
-  readonly indexes: readonly ListedIndex[];
-}
-
 /** Makes the runs of a member while it holds the lock. After a failure it must not be used again. */
 export class BackupRuns {
   readonly #parts: RunParts;
@@ -35,6 +30,8 @@ export class BackupRuns {
   /** From the own clock to the one that most members and the store agree on (ms). */
   #offsetMs = 0;
   #storeClock: ClockReading | undefined;
+  /** Those of the other members that have the option, and that answered at the beginning of this run. */
+  #others: readonly BackupsReport[] = [];
 
   constructor(parts: RunParts) {
     this.#parts = parts;
@@ -43,7 +40,18 @@ export class BackupRuns {
   /** Adds a point, checks it, and prunes. Resolves to whether it had to copy everything. */
   async run(): Promise<boolean> {
     const newest = await this.#findNewest();
-    await this.#setClock();
+    await this.#askOthers();
+    const wasFull = await this.#addPointAfter(newest).catch(async (error: unknown) => {
+      // A full store takes the next point only after pruning. The first error says more than any that pruning meets.
+      this.#open = undefined;
+      await this.#prune().catch(() => undefined);
+      throw error;
+    });
+    await this.#prune();
+    return wasFull;
+  }
+
+  async #addPointAfter(newest: ListedSeries | undefined): Promise<boolean> {
     const continued = newest && (await this.#continue(newest).catch((error: unknown) => this.#giveUpSeries(error)));
     if (continued !== undefined) {
       try {
@@ -54,6 +62,7 @@ export class BackupRuns {
         this.#giveUpSeries(error);
       }
     }
+    await this.#checkKeyForNewSeries(newest);
     const { settings, record, runtime } = this.#parts;
     const { folder, number } = record.current;
     const name = seriesName({ number: number + 1, timeMs: this.#timeMs(), token: randomToken(runtime) });
@@ -62,19 +71,19 @@ export class BackupRuns {
   }
 
   /** The store decides what comes next, and not the memory of a member. So any member can go on at any time. */
-  async #findNewest(): Promise<NewestSeries | undefined> {
+  async #findNewest(): Promise<ListedSeries | undefined> {
     const { settings, record, runtime, signal, log } = this.#parts;
     const askedAt = runtime.wallClock();
     const { all, nowMs } = await listSeries(settings.place, record.current.folder, signal);
     this.#storeClock = nowMs === undefined ? undefined : { theirs: nowMs, askedAt, answeredAt: runtime.wallClock() };
-    const found: NewestSeries[] = [];
+    const found: ListedSeries[] = [];
     for (const series of all.toReversed()) {
       // Two writers may have begun a series with the same number.
       if (series.id.number < (found[0]?.series.id.number ?? 0)) break;
       const indexes = await series.listIndexes(signal);
       if (indexes.length > 0) found.push({ series, indexes });
     }
-    if (found.some(({ indexes }) => indexes.some((index) => record.isForeign(index)))) {
+    if (found.some(({ indexes }) => indexes.some((index) => isForeign(record.current, index)))) {
       const from = record.current.folder;
       await record.moveToNewFolder();
       log('warn', 'backup.folder_changed', { from, to: record.current.folder });
@@ -86,17 +95,40 @@ export class BackupRuns {
     return newest;
   }
 
-  async #setClock(): Promise<void> {
+  async #askOthers(): Promise<void> {
     const { client, runtime, signal, nodeId } = this.#parts;
     const askedAt = runtime.wallClock();
     const answers = await client.admin.statuses({ signal });
     const answeredAt = runtime.wallClock();
-    const others = answers.flatMap((answer) => {
-      const report = answer.reachable && answer.report.id !== nodeId ? answer.report['backups'] : undefined;
-      const theirs = (report as BackupsReport | null | undefined)?.clockMs;
-      return theirs === undefined ? [] : [{ theirs, askedAt, answeredAt }];
-    });
-    this.#offsetMs = clockOffsetMs(others, this.#storeClock);
+    this.#others = answers.flatMap((answer) =>
+      answer.reachable && answer.report.id !== nodeId
+        ? ((answer.report['backups'] as BackupsReport | undefined) ?? [])
+        : [],
+    );
+    const clocks = this.#others.map(({ clockMs }) => ({ theirs: clockMs, askedAt, answeredAt }));
+    this.#offsetMs = clockOffsetMs(clocks, this.#storeClock);
+  }
+
+  /** One member with a missing or mistyped key must not write points that are open to all, or readable by nobody. */
+  async #checkKeyForNewSeries(newest: ListedSeries | undefined): Promise<void> {
+    const {
+      settings: { place },
+      signal,
+    } = this.#parts;
+    const own = keyIdOf(place);
+    const differing = this.#others.filter(({ keyId }) => keyId !== own).length;
+    if (2 * differing > this.#others.length)
+      throw invalidConfig(
+        'encryptionKey',
+        'this member does not have the same key as most members, so it begins no series',
+      );
+    if (own !== null || newest === undefined) return;
+    const refusal: unknown = await newest.series
+      .readIndex(lastIndexOf(newest).name, signal)
+      .catch((error: unknown) => error);
+    if (!isOfKey(refusal)) return;
+    const advice = 'Give the key again. To go on without encryption, name another folder or prefix';
+    throw invalidConfig('encryptionKey', `is missing, and the backups in ${place.store.name} are encrypted. ${advice}`);
   }
 
   #timeMs(): number {
@@ -104,7 +136,7 @@ export class BackupRuns {
   }
 
   /** Resolves to undefined if it is time for a new series. */
-  async #continue(newest: NewestSeries): Promise<OpenSeries | undefined> {
+  async #continue(newest: ListedSeries): Promise<OpenSeries | undefined> {
     const { settings, signal } = this.#parts;
     const { series, indexes } = newest;
     const isOver =
@@ -119,8 +151,7 @@ export class BackupRuns {
 
   /** A series that is damaged, has another key, or is from a later release cannot be continued. */
   #giveUpSeries(error: unknown): undefined {
-    const isOfKey = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'encryptionKey';
-    if (!isOfKey && !isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'IncompatibleVersion'))
+    if (!isOfKey(error) && !isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'IncompatibleVersion'))
       throw error;
     this.#parts.log('warn', 'backup.series_abandoned', { error });
     return undefined;
@@ -131,7 +162,12 @@ export class BackupRuns {
     this.#open = open;
     const startedAt = runtime.now();
     const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
-    const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output);
+    const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output).catch(
+      async (error: unknown) => {
+        await output.packs.discard();
+        throw error;
+      },
+    );
     const [{ index, lacks }, ms] = [point, Math.round(runtime.now() - startedAt)];
     const checkUntil = runtime.now() + Math.max(settings.everyMs, CHECK_MS_MIN);
     while (open.checkedPacks < open.packs && runtime.now() < checkUntil) await open.checkNextPack(signal);
@@ -147,17 +183,39 @@ export class BackupRuns {
     if (lacks.length > 0) return log('warn', 'backup.incomplete', { ...fields, lackedCount: lacks.length, lacked });
     log('info', 'backup.stored', fields);
     await point.announce();
-    if (open.checkedPacks === open.packs) await this.#prune();
   }
 
   async #prune(): Promise<void> {
     const { settings, record, signal, log } = this.#parts;
     const { all, nowMs = Infinity } = await listSeries(settings.place, record.current.folder, signal);
-    for (const series of await prune(all, Math.min(this.#timeMs(), nowMs) - settings.retention.keepMs, signal))
-      log('info', 'backup.pruned', { series });
+    // One member with a mistyped `keepDays` must not delete what the others keep.
+    const keepMs = Math.max(settings.retention.keepMs, ...this.#others.map((other) => other.keepMs));
+    const plan = await planPruning(all, Math.min(this.#timeMs(), nowMs) - keepMs, signal);
+    if (plan === undefined || !(await this.#isWhole(plan.lastGood))) return;
+    for (const listed of plan.outdated)
+      if (await deleteSeries(listed, signal)) log('info', 'backup.pruned', { series: listed.series.id.name });
+  }
+
+  /** Also false while later runs still have to read its packs back, and if it has another key. */
+  async #isWhole({ series, indexes, point }: Pruning['lastGood']): Promise<boolean> {
+    const { signal } = this.#parts;
+    if (this.#open?.entries.indexes.at(-1) === point.name) return this.#open.checkedPacks === this.#open.packs;
+    try {
+      const open = await OpenSeries.read(series, point.name, signal);
+      await open.checkListing(indexes, signal);
+      while (open.checkedPacks < open.packs) await open.checkNextPack(signal);
+      return true;
+    } catch (error) {
+      if (isOfKey(error) || isFlotillaError(error, 'StorageCorrupt')) return false;
+      throw error;
+    }
   }
 }
 
-function lastIndexOf({ indexes }: NewestSeries): ListedIndex {
+function isOfKey(error: unknown): boolean {
+  return isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'encryptionKey';
+}
+
+function lastIndexOf({ indexes }: ListedSeries): ListedIndex {
   return indexes.at(-1) as ListedIndex;
 }

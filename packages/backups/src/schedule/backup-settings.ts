@@ -1,3 +1,4 @@
+import { toHex, utf8Encode } from '@flotilla/bytes';
 import type { BackupPlace } from '../store/backup-place.js';
 import type { OutputLimits } from '../writer/run-output.js';
 import type { Retention } from './retention.js';
@@ -18,6 +19,10 @@ export interface BackupsReport {
   readonly to: string;
   readonly everyMs: number;
   readonly isEncrypted: boolean;
+  /** Equal for members with equal encryption keys; null without a key. */
+  readonly keyId: string | null;
+  /** See `Retention`. */
+  readonly keepMs: number;
   /** Whether this member writes them now. */
   readonly isWriter: boolean;
   /** The value of `--cluster` for its points; null until this member has asked the cluster. */
@@ -32,4 +37,10 @@ export interface BackupsReport {
   readonly unreadable: string | null;
   /** Data that is deleted now leaves the backups within so many ms, if they keep succeeding. */
   readonly erasedWithinMs: number;
+}
+
+/** Four bytes of a hash, which tell keys apart and give none away. */
+export function keyIdOf({ tools, encryptionKey }: BackupPlace): string | null {
+  if (encryptionKey === undefined) return null;
+  return toHex(tools.sha256(utf8Encode(`the id of the key ${encryptionKey}`)).subarray(0, 4));
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { CLUSTER, memoryPlace, signal } from '../../test/memory-place.js';
 import { type IndexKind, packName } from '../format/object-names.js';
 import { listSeries } from '../store/series.js';
-import { prune } from './prune.js';
+import { deleteSeries, planPruning } from './prune.js';
 
 const LIMIT_MS = 1_000;
 type Index = readonly [timeMs: number, kind?: IndexKind, modifiedMs?: number];
@@ -16,7 +16,8 @@ async function pruned(all: readonly (readonly Index[])[], others: readonly strin
     for (const [number, index] of indexes.entries()) await addIndex(series, 10 * at + number, ...index);
   }
   for (const path of others) await place.store.put(`${seriesAt(0).path}/${path}`, bytes, signal);
-  await prune((await listSeries(place, CLUSTER, signal)).all, LIMIT_MS, signal);
+  const plan = await planPruning((await listSeries(place, CLUSTER, signal)).all, LIMIT_MS, signal);
+  for (const series of plan?.outdated ?? []) await deleteSeries(series, signal);
   return all.map((_, at) => [...objects.keys()].filter((path) => path.startsWith(seriesAt(10 * at).path)).length);
 }
 

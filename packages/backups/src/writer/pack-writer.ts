@@ -26,6 +26,8 @@ export class PackWriter {
   readonly #parts: PackParts;
   /** One that has failed stays, so that every later wait fails too. */
   readonly #uploads = new Set<Promise<void>>();
+  /** By number: the paths of the packs to which no index may refer yet. */
+  readonly #unindexed = new Map<number, string>();
   #open: Uint8Array[] = [];
   #openBytes = 0;
 
@@ -53,10 +55,30 @@ export class PackWriter {
     await Promise.all(this.#uploads);
   }
 
+  /** Call it before an index with the first `count` packs is sent, since that may arrive whatever the store answers. */
+  keep(count: number): void {
+    for (const number of this.#unindexed.keys()) if (number < count) this.#unindexed.delete(number);
+  }
+
+  /**
+   * After a failed run, deletes the packs that no index has. They would use up the space of the next run. Never
+   * rejects.
+   */
+  async discard(): Promise<void> {
+    const { series, signal } = this.#parts;
+    await Promise.allSettled(this.#uploads);
+    try {
+      for (const path of this.#unindexed.values()) await series.place.store.delete(path, signal);
+    } catch {
+      // They go with their series.
+    }
+  }
+
   #upload(): void {
     const { series, entries, runtime, signal } = this.#parts;
     const { store, tools } = series.place;
     const [name, bytes] = [packName(this.count, randomToken(runtime)), concat(this.#open)];
+    this.#unindexed.set(this.count, series.packPath(name));
     entries.set(packKey(this.count++), PACK, { name, size: bytes.length, sha256: tools.sha256(bytes) });
     [this.#open, this.#openBytes] = [[], 0];
     this.bytes += bytes.length;

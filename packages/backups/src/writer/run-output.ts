@@ -93,6 +93,7 @@ export class RunOutput {
     // An index must never be visible before one of its packs.
     const [bytes] = await Promise.all([series.encodeIndex(content), flushed]);
     const path = series.indexPath(index.name);
+    this.packs.keep(packs);
     await store.put(path, bytes, signal);
     const stored = await store.get(path, signal);
     if (stored === undefined || !equals(stored, bytes))

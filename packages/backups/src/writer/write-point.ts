@@ -2,7 +2,6 @@ import { linkedAbort } from '@flotilla/client/internal';
 import {
   type BackupContext,
   Coordinators,
-  hasLevel,
   headOf,
   MomentSource,
   newestAccess,
@@ -10,7 +9,7 @@ import {
 } from '@flotilla/client/internal/backup';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
-import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
+import type { GroupAtMoment } from '@flotilla/protocol/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';
 import type { ListedTenant } from '../format/listed-tenant.js';
@@ -49,8 +48,6 @@ export interface WrittenPoint {
 export async function writePoint(context: PointContext, output: RunOutput): Promise<WrittenPoint> {
   for (let passes = 1; ; passes++) {
     const answers = await statusesOf(context);
-    if (!answers.some((answer) => hasLevel(answer, FeatureLevel.incrementalBackups)))
-      throw notReady(`automatic backups need cluster level ${FeatureLevel.incrementalBackups}. Finish the upgrade`);
     const coordinators = new Coordinators(context, answers);
     const moment = await coordinators.findMoment();
     if (typeof moment !== 'object') throw notReady('the members have found no moment that is common to all groups');

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { type FullQuota, NOBODY } from '@flotilla/protocol/internal';
+import { type FullQuota, keyspacePrefix, NOBODY, RESERVED_PREFIX, upkeepKeyspace } from '@flotilla/protocol/internal';
 import type { KvStore } from '../store/kv-store.js';
 import type { Version } from '../store/version.js';
 import { reserveOf } from './reserve-use.js';
@@ -10,6 +10,9 @@ import { reserveOf } from './reserve-use.js';
  */
 const KEY_COST = 52;
 const LEASE_COST = 280;
+
+/** Backups must go on at a full quota. No command takes this lock below cluster level 10. */
+const LOCK_OF_BACKUPS = keyspacePrefix(upkeepKeyspace(1)) + RESERVED_PREFIX.lock;
 
 /** The bytes that a command adds to the live data and to each reserve; negative if it frees some. */
 export interface Growth {
@@ -23,13 +26,15 @@ export interface Growth {
 /** The growth by the writes since the last commit. It is the same on all replicas. */
 export function uncommittedGrowth({ history, leases, revision }: KvStore): Growth {
   const growth: Growth = { data: 0, locks: 0, records: 0, replacesValues: false };
+  let takesOwnLock = false;
   for (let at = history.seek(revision + 1); at < history.end; at++) {
     const version = history.at(at);
     const kind = reserveOf(version.key) ?? 'data';
     growth[kind] += costOf(version) - costOf(version.prev);
+    takesOwnLock ||= kind === 'records' && version.key.startsWith(LOCK_OF_BACKUPS);
     if (kind === 'data' ? !version.deleted : kind === 'locks' && version.version > 1) growth.replacesValues = true;
   }
-  const takesLock = growth.locks > 0;
+  const takesLock = growth.locks > 0 || takesOwnLock;
   for (const { owner } of leases.uncommitted) growth[takesLock || owner === NOBODY ? 'locks' : 'data'] += LEASE_COST;
   return growth;
 }

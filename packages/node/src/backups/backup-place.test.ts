@@ -53,7 +53,10 @@ test.each<[unknown, unknown]>([
 });
 
 test('only the variables of Flotilla give access', () => {
-  expect(backupAccessFromEnvironment({ AWS_ACCESS_KEY_ID: 'a', FLOTILLA_BACKUP_ENCRYPTION_KEY: '' })).toEqual({});
+  expect(backupAccessFromEnvironment({ AWS_ACCESS_KEY_ID: 'a', FLOTILLA_BACKUP_ACCESS_KEY_ID: '' })).toEqual({});
+  expect(() => backupPlaceOf('backups', backupAccessFromEnvironment({ FLOTILLA_BACKUP_ENCRYPTION_KEY: '' }))).toThrow(
+    'InvalidConfig',
+  );
   const id = { FLOTILLA_BACKUP_ACCESS_KEY_ID: 'id' };
   expect(backupAccessFromEnvironment({ ...id, FLOTILLA_BACKUP_SECRET_ACCESS_KEY: 'hidden' })).toEqual({ credentials });
   expect(() => backupAccessFromEnvironment(id)).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));

@@ -38,13 +38,16 @@ export function backupPlaceOf(location: string | URL, access: BackupAccess, know
   return { store, tools: BACKUP_TOOLS, encryptionKey: encryptionKey ?? knownKey };
 }
 
-/** The access that the variables FLOTILLA_BACKUP_* give. An empty variable counts as unset. @throws InvalidConfig */
+/**
+ * The access that the variables FLOTILLA_BACKUP_* give. Empty keys of a bucket count as unset. @throws InvalidConfig
+ */
 export function backupAccessFromEnvironment(env: Readonly<Record<string, string | undefined>>): BackupAccess {
   const read = (name: keyof typeof VARIABLES): string | undefined => env[VARIABLES[name]] || undefined;
   const [accessKeyId, secretAccessKey, encryptionKey] = [
     read('accessKeyId'),
     read('secretAccessKey'),
-    read('encryptionKey'),
+    // An empty key is refused later. Taken as unset, it would turn the encryption off in silence.
+    env[VARIABLES.encryptionKey],
   ];
   if (accessKeyId === undefined && secretAccessKey === undefined) return { encryptionKey };
   if (accessKeyId === undefined)

@@ -7,8 +7,6 @@ import {
 import { pause } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Gateway } from '@flotilla/gateway';
-import { FeatureLevel } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { MemberFiles } from '../tenants/member-files.js';
@@ -16,8 +14,6 @@ import { VERSION } from '../version.js';
 
 /** A stop waits so long for the release of the writer's lock. Otherwise the lock expires (ms). */
 const RELEASE_WAIT_MS = 1_000;
-/** A new cluster reaches its level within seconds. Only a longer wait is reported as a failure. */
-const LEVEL_WAIT = { polls: 400, pollMs: 100 };
 
 /** The automatic backups of a running server. Disposing ends the current run, which the next writer continues. */
 export interface MemberBackups extends AsyncDisposable {
@@ -31,12 +27,9 @@ export function startBackups(
   { node, gateway, files }: { readonly node: ClusterNode; readonly gateway: Gateway; readonly files: MemberFiles },
   { runtime, logger }: ServerLifecycle,
 ): MemberBackups {
-  let levelPolls = 0;
   const backups = new AutomaticBackups(settings, {
     member: async (signal) => {
       await node.whenReady(signal);
-      for (; levelPolls < LEVEL_WAIT.polls && !node.mayUse(FeatureLevel.incrementalBackups); levelPolls++)
-        await delay(runtime, LEVEL_WAIT.pollMs, signal);
       return { client: await gateway.client({ signal }), nodeId: node.nodeId };
     },
     ownPages: async (group, question) => await files.kept?.ownPages(group, question),

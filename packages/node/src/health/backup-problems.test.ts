@@ -19,6 +19,7 @@ test.each([
   ['one member that has not heard of the last point', [{ lastGoodMs: 0, failure: 'mended since' }, {}], []],
   ['no point soon after the start', [{ lastGoodMs: null }], []],
   ['no point long after the start', [{ lastGoodMs: null, uptimeMs: 46 * MINUTE }], ['backup_overdue']],
+  ['one member with another key', [{ keyId: 'a' }, { keyId: null }, { keyId: 'a' }], ['backup_not_shared']],
   ['the same failure on two members', [{ failure: 'full' }, { failure: 'full' }], ['backup_failing']],
 ])('%s', (_, members, kinds) => {
   const reports = members.map((own, at) => ({ id: at + 1, uptimeMs: MINUTE, ...own, backups: { ...WELL, ...own } }));

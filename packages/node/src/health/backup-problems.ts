@@ -23,7 +23,11 @@ type Reported = BackupsReport & { readonly node: number; readonly uptimeMs: numb
 /** Undefined if no member has the option. */
 export function backupStanding(reports: readonly NodeReport[]): BackupStanding | undefined {
   const all = reportedIn(reports);
-  const newest = all.toSorted((one, other) => (one.lastGoodMs ?? 0) - (other.lastGoodMs ?? 0)).at(-1);
+  const newest = all
+    .toSorted(
+      (one, other) => (one.lastGoodMs ?? 0) - (other.lastGoodMs ?? 0) || Number(one.isWriter) - Number(other.isWriter),
+    )
+    .at(-1);
   if (newest === undefined) return undefined;
   const { to, cluster, everyMs, isEncrypted, lastGoodMs } = newest;
   // The clock of one member may be wrong.
@@ -59,6 +63,10 @@ export function backupProblems(reports: readonly NodeReport[], nameOf: (node: nu
     const message = `${nameOf(node)} cannot read the backups: ${unreadable}. All members need the same bucket, or a folder that they share`;
     if (unreadable !== null) problems.push(problem('backup_not_shared', message, { nodes: [node] }));
   }
+  const byKey = [...Map.groupBy(all, ({ keyId }) => keyId).values()].sort((one, other) => other.length - one.length);
+  const nodes = byKey.slice(1).flatMap((members) => members.map(({ node }) => node));
+  const differs = `the encryption key of ${nodes.map(nameOf).join(' and ')} is missing, or differs from that of the other members`;
+  if (nodes.length > 0) problems.push(problem('backup_not_shared', differs, { nodes }));
   return problems;
 }
 

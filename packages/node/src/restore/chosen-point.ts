@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
-import { type BackupPlace, openPoint, type RestorePoint } from '@flotilla/backups/internal';
+import { type BackupPlace, openPoint, readRecord, type RestorePoint } from '@flotilla/backups/internal';
+import type { FlotillaClient } from '@flotilla/client';
 import type { Rule } from '@flotilla/errors';
 import { check, invalidArgument } from '@flotilla/errors/internal';
 import type { BackupPoint, PointChoice } from '@flotilla/protocol/internal';
@@ -7,6 +8,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf } from '@flotilla/storage-node/internal';
 import { backupPlaceOf, isBucketLocation, pathOfLocation } from '../backups/backup-place.js';
 import { parseTime } from '../backups/typed-time.js';
+import { isNotCapable } from '../deno/deno.js';
 import type { PathHost } from '../files/parse-path.js';
 import { openError } from './file-errors.js';
 
@@ -23,8 +25,8 @@ export interface ChosenPoint {
 export interface PointContext {
   /** It also ends the reading of the point. */
   readonly signal?: AbortSignal | undefined;
-  /** The cluster that is meant if several have written there. */
-  readonly preferredCluster?: string | undefined;
+  /** That of the running cluster, whose own points are meant. */
+  readonly client?: FlotillaClient | undefined;
   /** The place of this member's own backups. Its secrets are the default if the location is the same. */
   readonly ownPlace?: BackupPlace | undefined;
 }
@@ -56,7 +58,8 @@ export async function fileAt(
     path === '-'
       ? undefined
       : await stat(path).catch((error: unknown) => {
-          if (isPointWanted && codeOf(error) !== 'ENOENT') throw openError('read', path, error);
+          if ((isPointWanted || isNotCapable(error)) && codeOf(error) !== 'ENOENT')
+            throw openError('read', path, error);
         });
   if (found?.isDirectory() === true) return undefined;
   if (!isPointWanted) return path;
@@ -70,13 +73,14 @@ export async function fileAt(
 export async function choosePoint(
   location: string | URL,
   { at, cluster, credentials, encryptionKey }: PointChoice,
-  { signal = new AbortController().signal, preferredCluster, ownPlace }: PointContext,
+  { signal = new AbortController().signal, client, ownPlace }: PointContext,
 ): Promise<ChosenPoint> {
   const nowMs = systemRuntime.wallClock();
   const time = at === undefined ? undefined : parseTime(at, nowMs);
   if (cluster !== undefined) check('cluster', cluster, CLUSTER);
   const place = backupPlaceOf(location, { credentials, encryptionKey }, ownPlace);
-  const point = await openPoint(place, { atMs: time?.ms, cluster, preferredCluster, nowMs, signal });
+  const own = client && (await readRecord(client, signal));
+  const point = await openPoint(place, { atMs: time?.ms, cluster, own, nowMs, signal });
   const { timeMs, isComplete, lastCompleteMs } = point;
   return {
     name: `${place.store.name} at ${new Date(timeMs).toJSON()}`,

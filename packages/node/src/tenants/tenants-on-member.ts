@@ -76,7 +76,7 @@ export function tenantsOnMember(
         const choice = { at, cluster, credentials, encryptionKey };
         await untilAccepted(wait);
         const connected = await client(wait);
-        const context = { signal: wait.signal, preferredCluster: connected.clusterId, ownPlace: backups?.place };
+        const context = { signal: wait.signal, client: connected, ownPlace: backups?.place };
         const from = (await fileAt(path, choice)) ?? (await choosePoint(path, choice, context));
         const source = {
           from,

@@ -36,11 +36,11 @@ class AheadMachine extends RecordingMachine {
 }
 
 /** Node 3 is cut off, and needs a snapshot of each group. Each takes about a second to send. */
-async function withNodeBehind(groups = [1], keepEntries = policy.keepEntries) {
+async function withNodeBehind(groups = [1], keepEntries = policy.keepEntries, nodeBytesMax = 1_024 * MIB) {
   const freeBytes = new Map<number, number>();
   const usageOf = (node: number) => async () => ({ freeBytes: freeBytes.get(node) ?? 1e12, groupBytes: new Map() });
   const world = await RaftWorld.of(3, groups, {
-    snapshotting: { policy: { ...policy, keepEntries }, chunkBytes: 1_000, bytesPerSecond: 50_000 },
+    snapshotting: { policy: { ...policy, keepEntries }, nodeBytesMax, chunkBytes: 1_000, bytesPerSecond: 50_000 },
     machine: () => new AheadMachine(),
     machineFolders: (node) => Object.assign(new MachineDisk(), { usage: usageOf(node) }),
   });
@@ -121,6 +121,29 @@ test('a peer whose acknowledgement is late gets no second snapshot', async () =>
   }
   await caughtUp();
   expect(source().snapshots).toBe(1);
+});
+
+test('a transfer keeps more log than the share of its group', async () => {
+  const { world, source, write, caughtUp, halfway } = await withNodeBehind(
+    Array.from({ length: 16 }, (_, at) => at + 1),
+    2,
+    4 * MIB,
+  );
+  world.network.heal();
+  await halfway();
+  await write(8, 1, 'x'.repeat(10_000));
+  await caughtUp();
+  expect(source().snapshots).toBe(1);
+});
+
+test('a peer that the log has moved past gets its next snapshot without a wait for its acknowledgement', async () => {
+  const { world, behind, source, write, halfway } = await withNodeBehind([1], 2, MIB);
+  world.network.heal();
+  await halfway();
+  await write(1, 1, 'x'.repeat(60_000));
+  await world.until(() => behind.machine(1).applied.length > 0);
+  await world.virtual.advance(2_000);
+  expect(source().snapshots).toBe(2);
 });
 
 test('a receiver without space says so before anything is read, and catches up once it has space', async () => {

@@ -1,86 +1,197 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { type TrailedGroup, TrailingPeers } from './trailing-peers.js';
+import type { Group } from '../group/group.js';
+import type { SnapshotOptions } from './snapshot-options.js';
+import { type Backlog, STUCK_AFTER_MS, type TrailedGroup, TrailingPeers } from './trailing-peers.js';
 
-/** The rate of commands, in bytes per ms, when the pacing begins and at its slowest: about 8 and 0.5 MB/s. */
-const FIRST_RATE = 8_000;
-const LEAST_RATE = 500;
-/** The pacing begins at this size of the log, and each further step halves the rate. */
-const FREE_BYTES = 32 * 1_048_576;
-const STEP_BYTES = 8 * 1_048_576;
-/** Well below the timeouts of calls, in ms. */
-const PAUSE_MAX_MS = 2_000;
-/** The time between two measurements of the backlogs of a group, in ms. */
+/** The part of the node's budget that transfers may hold together. The snapshot policy uses the other half. */
+const LIMIT_SHARE = 1 / 2;
+/**
+ * Parts of that limit.
+ *
+ * - `slack`: a backlog may first grow by this much, so that a short transfer or restore slows no command.
+ * - `planned`: the running transfers spend this much. The rest is for the commands that a pause releases at once.
+ * - `brake`: from here on, the groups with the longest backlogs wait even within their allowances.
+ */
+const OF_LIMIT = { slack: 1 / 16, planned: 1 / 2, brake: 3 / 4 };
+/** Files can grow while they are sent, so at least this part of a snapshot always counts as unsent. */
+const UNSENT_SHARE_MIN = 1 / 16;
+/** The rate of commands while a peer is stuck, in bytes per ms, and the longest pause for that rate, in ms. */
+const STUCK = { rate: 500, pauseMsMax: 2_000 };
+/** The time between two measurements of the backlogs, in ms. */
 const MEASURE_MS = 20;
 
 /** The part of a group that is paced. */
-export interface PacedGroup extends TrailedGroup {
+export interface PacedGroup extends TrailedGroup, Pick<Group, 'state'> {
   readonly requests: { throttleProposals(isThrottled: boolean): void };
+}
+
+/** How far a snapshot has come on its way to a peer. It is the same object for a whole attempt. */
+export interface TransferProgress {
+  readonly index: number;
+  /** An estimate, if the snapshot is streamed. */
+  readonly totalBytes: number;
+  sentBytes: number;
+}
+
+/** The snapshots that a node sends. */
+export interface Transfers<G> {
+  /** The index after which they need a group's log, also while they are interrupted; Infinity if none does. */
+  neededAfter(group: G): number;
+  progressOf(group: G): readonly TransferProgress[];
+}
+
+/** A transfer at the last measurement. */
+interface MeasuredTransfer {
+  readonly sentBytes: number;
+  readonly backlogBytes: number;
+  readonly allowedBytes: number;
+  readonly advancedAtMs: number;
+}
+
+/** A group that keeps its log for peers. */
+interface Holder {
+  heldBytes: number;
+  isThrottled: boolean;
+  /** Until then, its commands also wait for a peer that is stuck. */
+  pausedUntilMs: number;
 }
 
 /**
  * Slows the commands of a machine on disk while its snapshot is sent, and until the peer has caught up. That can take
- * minutes, and the log after the snapshot stays in memory. At full speed the log would reach its limit first, and the
- * peer would need one snapshot after another.
+ * hours, and the log after the snapshot stays in memory. So each byte that is sent allows the commands an equal part of
+ * the memory that is left. At full speed the log would reach its limit first, and the peer would need one snapshot
+ * after another. Commands do not wait for a peer that is stuck, so only such a peer lets the log reach the limit.
  */
-export class CatchUpPace {
-  readonly trailing: TrailingPeers;
+export class CatchUpPace<G extends PacedGroup> {
   readonly #runtime: Runtime;
-  readonly #heldBytes = new WeakMap<PacedGroup, number>();
-  readonly #measuredAtMs = new WeakMap<PacedGroup, number>();
-  readonly #pauses = new Map<PacedGroup, Timer>();
+  readonly #transfers: Transfers<G>;
+  readonly #trailing: TrailingPeers;
+  readonly #limitBytes: number;
+  /** An entry counts as at least this many bytes, so that small entries stay within the node's limit on entries. */
+  readonly #entryBytesMin: number;
+  readonly #holders = new Map<G, Holder>();
+  readonly #measured = new WeakMap<TransferProgress, MeasuredTransfer>();
+  /** The timer does not set it, so that the commands which it releases are measured at once. */
+  #measuredAtMs = -Infinity;
+  #timer: Timer | undefined;
 
-  constructor(runtime: Runtime) {
+  constructor(
+    runtime: Runtime,
+    budget: Pick<SnapshotOptions, 'nodeBytesMax' | 'nodeEntriesMax'>,
+    transfers: Transfers<G>,
+  ) {
+    const nodeBytes = Math.min(budget.nodeBytesMax, Number.MAX_SAFE_INTEGER);
     this.#runtime = runtime;
-    this.trailing = new TrailingPeers(runtime);
+    this.#transfers = transfers;
+    this.#trailing = new TrailingPeers(runtime);
+    this.#limitBytes = nodeBytes * LIMIT_SHARE;
+    this.#entryBytesMin = nodeBytes / budget.nodeEntriesMax;
+  }
+
+  /** A peer has stored the snapshot at `index`, and now needs the entries after it. */
+  delivered(group: G, peer: number, index: number): void {
+    this.#trailing.add(group, peer, index, this.#limitBytes * OF_LIMIT.slack);
+  }
+
+  /** The index after which peers need the log, because they get a snapshot, or have not caught up since. */
+  neededAfter(group: G): number {
+    return Math.min(this.#transfers.neededAfter(group), this.#trailing.neededAfter(group));
+  }
+
+  /** Whether the logs that are kept for peers have passed their limit, and this group's is the longest. */
+  mustDropLog(group: G): boolean {
+    const others = [...this.#holders.keys()].filter((each) => each !== group).map((each) => this.#heldBytes(each));
+    const own = this.#heldBytes(group);
+    return own + sum(others) > this.#limitBytes && own >= Math.max(...others);
   }
 
   /** Call it after the group applied entries. */
-  applied(group: PacedGroup, isSending: boolean): void {
-    if (!this.#pauses.has(group)) this.#paceTransfer(group, isSending);
-    if (!this.#pauses.has(group)) this.#paceBacklog(group);
-  }
-
-  #paceTransfer(group: PacedGroup, isSending: boolean): void {
-    const { bytes } = group.log;
-    if (!isSending || bytes <= FREE_BYTES) return void this.#heldBytes.delete(group);
-    const grown = bytes - (this.#heldBytes.get(group) ?? bytes);
-    this.#heldBytes.set(group, bytes);
-    if (grown <= 0) return;
-    const rate = Math.max(LEAST_RATE, FIRST_RATE / 2 ** ((bytes - FREE_BYTES) / STEP_BYTES));
-    this.#pause(group, pauseMsFor(grown, rate));
-  }
-
-  /** Commands wait until the backlogs are short enough, but not so long that they fall below the least rate. */
-  #paceBacklog(group: PacedGroup): void {
+  applied(group: G): void {
+    if (!this.#holders.has(group)) {
+      if (this.neededAfter(group) === Infinity) return;
+      this.#holders.set(group, { heldBytes: 0, isThrottled: false, pausedUntilMs: -Infinity });
+    }
     const nowMs = this.#runtime.now();
-    if (nowMs - (this.#measuredAtMs.get(group) ?? -Infinity) < MEASURE_MS) return;
-    this.#measuredAtMs.set(group, nowMs);
-    const addedBytes = this.trailing.measure(group) ?? 0;
-    if (addedBytes <= 0) return;
-    const untilMs = nowMs + pauseMsFor(addedBytes, LEAST_RATE);
-    this.#pause(
-      group,
-      Math.min(MEASURE_MS, untilMs - nowMs),
-      () => this.#runtime.now() < untilMs && this.trailing.measure(group) !== undefined,
-    );
-  }
-
-  /** @param isRepeated Whether another pause of the same length follows */
-  #pause(group: PacedGroup, ms: number, isRepeated?: () => boolean): void {
-    group.requests.throttleProposals(true);
-    const pause = this.#runtime.setTimer(ms, () => {
-      if (isRepeated?.() === true) return this.#pause(group, ms, isRepeated);
-      this.#pauses.delete(group);
-      group.requests.throttleProposals(false);
-    });
-    this.#pauses.set(group, pause);
+    if (nowMs - this.#measuredAtMs < MEASURE_MS) return;
+    this.#measuredAtMs = nowMs;
+    this.#measure();
   }
 
   stop(): void {
-    for (const pause of this.#pauses.values()) pause.cancel();
+    this.#timer?.cancel();
+  }
+
+  #measure(): void {
+    for (const [group, holder] of this.#holders) {
+      holder.heldBytes = this.#heldBytes(group);
+      if (group.state === 'running' && this.neededAfter(group) < Infinity) continue;
+      this.#holders.delete(group);
+      this.#pace(group, holder, []);
+    }
+    const holders = [...this.#holders.values()];
+    const heldBytes = sum(holders.map((holder) => holder.heldBytes));
+    const senders = [...this.#holders.keys()].filter((group) => this.#transfers.progressOf(group).length > 0).length;
+    const spareBytes = (this.#limitBytes * OF_LIMIT.planned - heldBytes) / senders;
+    for (const [group, holder] of this.#holders) {
+      const isBraked = heldBytes > this.#limitBytes * OF_LIMIT.brake && holder.heldBytes >= heldBytes / holders.length;
+      const backlogs = [
+        ...this.#transfers.progressOf(group).map((transfer) => this.#measureTransfer(group, transfer, spareBytes)),
+        ...this.#trailing.measure(group),
+      ];
+      this.#pace(group, holder, isBraked ? backlogs : backlogs.filter(({ isTooLong }) => isTooLong));
+    }
+    this.#timer?.cancel();
+    if (holders.some(({ isThrottled }) => isThrottled))
+      this.#timer = this.#runtime.setTimer(MEASURE_MS, () => this.#measure());
+  }
+
+  /** @param spareBytes By how much the backlog may still grow until the end of the transfer */
+  #measureTransfer(group: G, transfer: TransferProgress, spareBytes: number): Backlog {
+    const { index, sentBytes, totalBytes } = transfer;
+    const [nowMs, backlogBytes] = [this.#runtime.now(), this.#bytesAfter(group, index)];
+    const last = this.#measured.get(transfer) ?? {
+      sentBytes,
+      backlogBytes,
+      allowedBytes: Math.max(backlogBytes, this.#limitBytes * OF_LIMIT.slack),
+      advancedAtMs: nowMs,
+    };
+    let { allowedBytes, advancedAtMs } = last;
+    if (sentBytes > last.sentBytes) {
+      if (nowMs - advancedAtMs >= STUCK_AFTER_MS) allowedBytes = Math.max(allowedBytes, backlogBytes);
+      const unsentBytes = Math.max(totalBytes - last.sentBytes, totalBytes * UNSENT_SHARE_MIN);
+      const sentShare = Math.min(1, (sentBytes - last.sentBytes) / unsentBytes);
+      allowedBytes += sentShare * Math.max(0, backlogBytes + spareBytes - allowedBytes);
+      advancedAtMs = nowMs;
+    }
+    this.#measured.set(transfer, { sentBytes, backlogBytes, allowedBytes, advancedAtMs });
+    return { addedBytes: backlogBytes - last.backlogBytes, isTooLong: backlogBytes > allowedBytes, advancedAtMs };
+  }
+
+  /** Commands wait while one of these backlogs has a peer that advances. Otherwise they go on at a fixed rate. */
+  #pace(group: G, holder: Holder, awaited: readonly Backlog[]): void {
+    const nowMs = this.#runtime.now();
+    if (!holder.isThrottled) {
+      const addedBytes = Math.max(0, ...awaited.map((backlog) => backlog.addedBytes));
+      holder.pausedUntilMs = nowMs + Math.min(STUCK.pauseMsMax, addedBytes / STUCK.rate);
+    }
+    const isThrottled = awaited.some(
+      ({ advancedAtMs }) => nowMs < Math.max(holder.pausedUntilMs, advancedAtMs + STUCK_AFTER_MS),
+    );
+    if (isThrottled !== holder.isThrottled) group.requests.throttleProposals(isThrottled);
+    holder.isThrottled = isThrottled;
+  }
+
+  #heldBytes(group: G): number {
+    const index = group.state === 'running' ? this.neededAfter(group) : Infinity;
+    return index === Infinity ? 0 : this.#bytesAfter(group, index);
+  }
+
+  #bytesAfter({ log, appliedIndex }: G, index: number): number {
+    const entries = Math.min(log.length, appliedIndex - index);
+    return Math.max(log.bytesAfter(index) ?? log.bytes, entries * this.#entryBytesMin);
   }
 }
 
-function pauseMsFor(bytes: number, rate: number): number {
-  return Math.min(PAUSE_MAX_MS, Math.ceil(bytes / rate));
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }

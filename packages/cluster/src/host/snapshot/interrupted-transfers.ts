@@ -59,9 +59,10 @@ export class InterruptedTransfers {
     return streamed;
   }
 
-  /** The lowest index of a group's snapshots that wait for a peer; Infinity if none does. */
-  oldest(group: number): number {
-    return Math.min(...Array.from(this.#transfers.get(group)?.values() ?? [], ({ index }) => index));
+  /** The lowest index ≥ `least` of a group's snapshots that wait for a peer; Infinity if none does. */
+  oldest(group: number, least: number = 0): number {
+    const indexes = Array.from(this.#transfers.get(group)?.values() ?? [], ({ index }) => index);
+    return Math.min(...indexes.filter((index) => index >= least));
   }
 
   forget(group: number, peer: number): void {

@@ -5,6 +5,7 @@ import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStr
 import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { asError } from '../errors.js';
 import type { Group } from '../group/group.js';
+import type { TransferProgress } from './catch-up-pace.js';
 import { chunkHeader, endMark } from './chunk-framing.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { StreamedSnapshot } from './streamed-snapshot.js';
@@ -23,6 +24,7 @@ export interface OutgoingTransfer {
   readonly message: Message;
   readonly source: StoredSnapshot | StreamedSnapshot;
   readonly signal: AbortSignal;
+  readonly progress: TransferProgress;
   /** @throws if this node must no longer send it */
   readonly checkMaySend: () => void;
 }
@@ -32,7 +34,7 @@ export interface OutgoingTransfer {
  * and only asks how much the peer has.
  */
 export async function sendFrom(transfer: OutgoingTransfer, offset: number | undefined): Promise<SnapshotStreamAnswer> {
-  const { context, files, throttle, message, source, signal } = transfer;
+  const { context, files, throttle, message, source, signal, progress } = transfer;
   const { peers, runtime, options, isSilent } = context;
   const header = encodeSnapshotStreamHeader(headerOf(transfer, offset ?? 0));
   const step = <T>(promise: Promise<T>): Promise<T> =>
@@ -44,6 +46,7 @@ export async function sendFrom(transfer: OutgoingTransfer, offset: number | unde
       const part = bytes.subarray(sent, sent + stepBytes(peers.flowOf(message.to)));
       await step(stream.write(part));
       sent += part.length;
+      progress.sentBytes += part.length;
     }
   };
   try {

@@ -10,6 +10,7 @@ import { asError, wrongLeader } from '../errors.js';
 import { progressOf } from '../group-set/group-reports.js';
 import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
+import type { TransferProgress } from './catch-up-pace.js';
 import { InterruptedTransfers } from './interrupted-transfers.js';
 import { sendFrom } from './outgoing-transfer.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
@@ -50,6 +51,8 @@ interface Running {
   index: number | undefined;
   /** Undefined until the snapshot can be read. */
   source: StoredSnapshot | StreamedSnapshot | undefined;
+  /** Undefined until the snapshot is being taken or read. */
+  progress: TransferProgress | undefined;
 }
 
 const ACKNOWLEDGEMENT_POLL_MS = 10;
@@ -113,6 +116,7 @@ export class SnapshotSender {
       retries: this.#retriesOf(group, message.to),
       index: undefined,
       source: undefined,
+      progress: undefined,
     };
     this.#running.set(key, running);
     const ended = this.#run(request, running);
@@ -183,6 +187,25 @@ export class SnapshotSender {
     return oldest;
   }
 
+  /** The index after which the transfers of a group need its log; Infinity if none does. */
+  neededAfter(group: Group): number {
+    const interrupted = this.#interrupted.oldest(group.id, group.log.firstIndex() - 1);
+    return Math.min(interrupted, ...this.#continuedByLog(group).map(({ index = Infinity }) => index));
+  }
+
+  /** How far the running transfers have come that need the group's log. */
+  progressOf(group: Group): TransferProgress[] {
+    return this.#continuedByLog(group).flatMap(({ progress }) => progress ?? []);
+  }
+
+  /** The running transfers of a group, except those whose snapshot the log has moved past. */
+  #continuedByLog({ id, log }: Group): Running[] {
+    return [...this.#running.values()].filter(
+      ({ group, index, source }) =>
+        group === id && index !== undefined && (source === undefined || index + 1 >= log.firstIndex()),
+    );
+  }
+
   /** Whether a snapshot of the group is being written for a peer, or sent. */
   isSending(group: number): boolean {
     return [...this.#running.values()].some((running) => running.group === group && running.index !== undefined);
@@ -198,7 +221,8 @@ export class SnapshotSender {
       const startMs = runtime.now();
       const answer = await this.#slots.run(() => this.#transfer(request, running));
       if (answer.status === 'installed') {
-        if (streamedOf(running) !== undefined) await this.#untilAcknowledged(request, abort.signal);
+        const streamed = streamedOf(running);
+        if (streamed !== undefined) await this.#untilAcknowledged(request, streamed.title.index, abort.signal);
         return { error: undefined, peerTerm: answer.term };
       }
       const error = refusalIn(answer, request.message.to);
@@ -242,10 +266,10 @@ export class SnapshotSender {
     const source = isStreamed
       ? this.#streamedFor(request, running, base)
       : await this.#storedFor(request, running, base);
-    running.index = source instanceof StreamedSnapshot ? source.title.index : source.index;
-    running.source = source;
+    const progress = progressAtStart(group, source);
+    [running.source, running.index, running.progress] = [source, progress.index, progress];
     const parts = { context: this.#context, files: this.#files, throttle: this.#throttle };
-    const transfer = { ...parts, group, message, source, signal, checkMaySend };
+    const transfer = { ...parts, group, message, source, signal, progress, checkMaySend };
     let offset = 0;
     // A streamed snapshot cannot be read again, so the peer may refuse it before its first byte is read.
     if (running.retries.hasFailed || isStreamed) {
@@ -253,6 +277,7 @@ export class SnapshotSender {
       if (held.status !== 'resume') return held;
       offset = held.offset;
       running.retries.peerHas(offset);
+      running.progress = transfer.progress = { ...progress, sentBytes: offset };
     }
     const answer = await sendFrom(transfer, offset);
     if (answer.status !== 'resume' || answer.offset > source.size) return answer;
@@ -282,11 +307,13 @@ export class SnapshotSender {
    * Waits until the core has heard which snapshot the peer has stored. Told of success before that, it would assume
    * the older one that it has named. The log may have moved past that one, and the whole transfer would begin again.
    */
-  async #untilAcknowledged({ group, message }: SnapshotRequest, signal: AbortSignal): Promise<void> {
+  async #untilAcknowledged({ group, message }: SnapshotRequest, index: number, signal: AbortSignal): Promise<void> {
     const { runtime, options } = this.#context;
+    // A peer that has acknowledged stays in that state if it needs another snapshot.
+    const isAwaited = (): boolean =>
+      progressOf(group).get(message.to)?.state === 'snapshot' && group.raw.match(message.to) < index;
     const untilMs = runtime.now() + options.stallTimeoutMs;
-    while (progressOf(group).get(message.to)?.state === 'snapshot' && runtime.now() < untilMs)
-      await delay(runtime, ACKNOWLEDGEMENT_POLL_MS, signal);
+    while (isAwaited() && runtime.now() < untilMs) await delay(runtime, ACKNOWLEDGEMENT_POLL_MS, signal);
   }
 
   #release(streamed: StreamedSnapshot | undefined): void {
@@ -302,6 +329,7 @@ export class SnapshotSender {
       request.isRebuild === true ? named : 0,
     );
     running.index = least;
+    running.progress = { index: least, totalBytes: Infinity, sentBytes: 0 };
     try {
       await this.#whileWriting(group, this.#taker().provide(group, least, base), running);
     } catch (error) {
@@ -355,6 +383,11 @@ function keyOf(group: Group, { to }: Message): string {
 
 function streamedOf({ source }: Running): StreamedSnapshot | undefined {
   return source instanceof StreamedSnapshot ? source : undefined;
+}
+
+function progressAtStart({ machine }: Group, source: StoredSnapshot | StreamedSnapshot): TransferProgress {
+  if (!(source instanceof StreamedSnapshot)) return { index: source.index, totalBytes: source.size, sentBytes: 0 };
+  return { index: source.title.index, totalBytes: source.title.restoredBytes + (machine.bytes ?? 0), sentBytes: 0 };
 }
 
 function maySend({ group, isRebuild }: SnapshotRequest): boolean {

@@ -42,7 +42,7 @@ export class SnapshotTaker {
   readonly #followers: FollowerNeeds;
   readonly #idle: IdleLogs;
   readonly #sleeping: SleepingLogs;
-  readonly #pace: CatchUpPace;
+  readonly #pace: CatchUpPace<Group>;
   /** The groups in `withoutEviction`. */
   readonly #kept = new Set<number>();
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
@@ -62,7 +62,7 @@ export class SnapshotTaker {
     this.#sender = sender;
     this.#slots = new Semaphore(context.options.takesMax);
     this.#followers = new FollowerNeeds(context.runtime);
-    this.#pace = new CatchUpPace(context.runtime);
+    this.#pace = new CatchUpPace<Group>(context.runtime, context.options, sender);
     this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
     this.#sleeping = new SleepingLogs(context.runtime, (group) => this.#release(group));
     this.#idle = new IdleLogs(context.runtime, (group) => this.request(group));
@@ -78,7 +78,7 @@ export class SnapshotTaker {
 
   /** A peer has stored the snapshot of a machine on disk, and now needs the entries after `index`. */
   delivered(group: Group, peer: number, index: number): void {
-    this.#pace.trailing.add(group, peer, index);
+    this.#pace.delivered(group, peer, index);
   }
 
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */
@@ -96,7 +96,7 @@ export class SnapshotTaker {
 
   #checkpointIfDue(group: Group, isDue: boolean): void {
     const { machine, log, delivery } = group;
-    this.#pace.applied(group, this.#sender.isSending(group.id));
+    this.#pace.applied(group);
     if (machine.runningAhead !== undefined) this.#sleeping.applied(group);
     const { wantsCheckpoint = false, wantsShortLog = false } = machine.runningAhead ?? {};
     const storeBytes = machine.runningAhead === undefined ? 0 : (machine.bytes ?? 0);
@@ -142,11 +142,7 @@ export class SnapshotTaker {
     if (log.length <= 2 * keepEntries && log.bytes <= 2 * keepBytes) return;
     // A snapshot that is being written is of use to a peer only with the entries after it.
     if (this.#running.has(group.id) || this.#kept.has(group.id) || group.delivery.isInstalling) return;
-    const unneeded = Math.min(
-      droppableIndex(group),
-      this.#followers.neededAfter(group),
-      this.#neededByTransfers(group),
-    );
+    const unneeded = Math.min(droppableIndex(group), this.#followers.neededAfter(group), this.#pace.neededAfter(group));
     if (unneeded >= log.firstIndex()) log.evict(Math.min(unneeded, log.compactionIndexKeeping(keepEntries, keepBytes)));
   }
 
@@ -343,8 +339,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * The index up to which to compact: not past the entries that a transfer needs, unless the log has grown far
-   * beyond the policy.
+   * The index up to which to compact: not past the entries that a transfer needs, unless the log has grown too long.
+   * The limit comes from the node's budget for a machine on disk, and from the policy for any other.
    */
   #compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
     const cut = Math.min(
@@ -352,13 +348,10 @@ export class SnapshotTaker {
       droppableIndex(group),
       group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes),
     );
-    const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
-    return isLong ? cut : Math.min(cut, this.#neededByTransfers(group));
-  }
-
-  /** The index after which peers need the log, because they get a snapshot, or have not caught up since. */
-  #neededByTransfers(group: Group): number {
-    return Math.min(this.#sender.oldestSending(group.id), this.#pace.trailing.neededAfter(group));
+    const isLong = isOnDisk(group.machine)
+      ? this.#pace.mustDropLog(group)
+      : group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
+    return isLong ? cut : Math.min(cut, this.#pace.neededAfter(group));
   }
 
   get #policy(): SnapshotPolicy {

@@ -1,8 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { Group } from '../group/group.js';
 
-/** The backlog of a peer may first grow by this much, so that a short restore slows no command. */
-const SLACK_BYTES = 32 * 1_048_576;
+/** A peer that has stored nothing for this long is stuck, in ms. That is below the timeouts of calls. */
+export const STUCK_AFTER_MS = 5_000;
 /** A peer that is silent for this long is down, in ms. A restore can make a busy peer silent for seconds. */
 const DOWN_AFTER_MS = 15_000;
 /** A learner is followed for this long after it has caught up, in ms. It must keep up until it is promoted. */
@@ -11,8 +11,17 @@ const PROMOTION_MS = 10_000;
 /** The part of a group that tells how far its peers are behind. */
 export interface TrailedGroup extends Pick<Group, 'isLeader' | 'appliedIndex' | 'isRecentlyActive'> {
   readonly raw: Pick<Group['raw'], 'term' | 'match'>;
-  readonly log: Pick<Group['log'], 'bytes' | 'bytesAfter'>;
+  readonly log: Pick<Group['log'], 'bytes' | 'bytesAfter' | 'length'>;
   readonly confState: Pick<Group['confState'], 'learners'>;
+}
+
+/** The entries that one peer lacks. */
+export interface Backlog {
+  /** The bytes of the commands since the last measurement. */
+  readonly addedBytes: number;
+  readonly isTooLong: boolean;
+  /** When the peer last took a part of its snapshot or of the log. */
+  readonly advancedAtMs: number;
 }
 
 interface TrailingPeer {
@@ -25,6 +34,7 @@ interface TrailingPeer {
   backlogBytes: number;
   allowedBytes: number;
   activeAtMs: number;
+  advancedAtMs: number;
   caughtUpAtMs: number;
 }
 
@@ -40,8 +50,8 @@ export class TrailingPeers {
     this.#runtime = runtime;
   }
 
-  /** A peer has stored the snapshot at `index`. */
-  add(group: TrailedGroup, node: number, index: number): void {
+  /** A peer has stored the snapshot at `index`. Its backlog may first grow by `slackBytes`. */
+  add(group: TrailedGroup, node: number, index: number, slackBytes: number): void {
     const backlogBytes = group.log.bytesAfter(index) ?? 0;
     const peers = this.#peers.get(group) ?? new Map<number, TrailingPeer>();
     peers.set(node, {
@@ -49,7 +59,8 @@ export class TrailingPeers {
       index,
       goal: group.appliedIndex,
       backlogBytes,
-      allowedBytes: backlogBytes + SLACK_BYTES,
+      allowedBytes: backlogBytes + slackBytes,
+      advancedAtMs: this.#runtime.now(),
       activeAtMs: this.#runtime.now(),
       caughtUpAtMs: Infinity,
     });
@@ -62,26 +73,23 @@ export class TrailingPeers {
     return Math.min(...peers.filter((peer) => this.#isAwaited(group, peer)).map(({ index }) => index));
   }
 
-  /**
-   * Measures the backlogs.
-   *
-   * @returns The bytes of the commands since the last measurement, if a backlog is too long. Otherwise undefined
-   */
-  measure(group: TrailedGroup): number | undefined {
+  /** Measures the backlogs of the peers that are still followed. */
+  measure(group: TrailedGroup): Backlog[] {
     const peers = this.#peers.get(group);
-    if (peers === undefined) return undefined;
+    if (peers === undefined) return [];
     const nowMs = this.#runtime.now();
-    let addedBytes: number | undefined;
+    const backlogs: Backlog[] = [];
     for (const [node, peer] of peers) {
       if (group.isRecentlyActive(node)) peer.activeAtMs = nowMs;
-      const added = this.#isAwaited(group, peer) ? advance(group, node, peer) : undefined;
+      const added = this.#isAwaited(group, peer) ? advance(group, node, peer, nowMs) : undefined;
       if (peer.index >= peer.goal) peer.caughtUpAtMs = Math.min(peer.caughtUpAtMs, nowMs);
       peer.goal = group.appliedIndex;
       const lingerMs = group.confState.learners.includes(node) ? PROMOTION_MS : 0;
+      const { backlogBytes, allowedBytes, advancedAtMs } = peer;
       if (added === undefined || nowMs >= peer.caughtUpAtMs + lingerMs) peers.delete(node);
-      else if (peer.backlogBytes > peer.allowedBytes) addedBytes = added;
+      else backlogs.push({ addedBytes: added, isTooLong: backlogBytes > allowedBytes, advancedAtMs });
     }
-    return addedBytes;
+    return backlogs;
   }
 
   #isAwaited({ isLeader, raw }: TrailedGroup, { term, activeAtMs }: TrailingPeer): boolean {
@@ -90,11 +98,16 @@ export class TrailingPeers {
 }
 
 /** Records what a peer has stored. Returns the bytes of new commands, or undefined if the log has moved past it. */
-function advance({ log, raw }: TrailedGroup, node: number, peer: TrailingPeer): number | undefined {
+function advance({ log, raw }: TrailedGroup, node: number, peer: TrailingPeer, nowMs: number): number | undefined {
   const index = Math.max(peer.index, raw.match(node));
   const [before, after] = [log.bytesAfter(peer.index), log.bytesAfter(index)];
   if (before === undefined || after === undefined) return undefined;
   const addedBytes = before - peer.backlogBytes;
+  if (index > peer.index) {
+    // Commands have gone on while the peer was stuck. They must not wait for all of that at once.
+    if (nowMs - peer.advancedAtMs >= STUCK_AFTER_MS) peer.allowedBytes = Math.max(peer.allowedBytes, before);
+    peer.advancedAtMs = nowMs;
+  }
   peer.index = index;
   peer.backlogBytes = after;
   peer.allowedBytes = Math.max(0, peer.allowedBytes - (before - after) / 2);

@@ -146,23 +146,23 @@ test('a peer that the log has moved past gets its next snapshot without a wait f
   expect(source().snapshots).toBe(2);
 });
 
-test('a receiver without space says so before anything is read, and catches up once it has space', async () => {
+test('a receiver without space for the snapshot and its files says so at once, and catches up once it has space', async () => {
   const { world, behind, source, caughtUp, freeBytes } = await withNodeBehind();
   source().restoredBytes = 10 * MIB;
-  freeBytes.set(3, 9 * MIB);
+  freeBytes.set(3, 19 * MIB);
   behind.snapshots.beforeWrite = () => expect.unreachable();
   world.network.heal();
   await world.until(() => behind.data.snapshotSizesOf(1).shortage !== undefined);
   behind.snapshots.beforeWrite = () => undefined;
-  freeBytes.set(3, 11 * MIB);
+  freeBytes.set(3, 21 * MIB);
   await caughtUp();
   expect(behind.data.snapshotSizesOf(1).shortage).toBeUndefined();
 });
 
 test('a receiver that runs out of space halfway frees what it has got', async () => {
   const { world, behind, source, freeBytes } = await withNodeBehind();
-  source().restoredBytes = MIB;
-  freeBytes.set(3, MIB + 50_000);
+  source().restoredBytes = 10_000;
+  freeBytes.set(3, 60_000);
   world.network.heal();
   await world.until(() => behind.data.snapshotSizesOf(1).shortage !== undefined);
   expect(behind.snapshots.partials.size).toBe(0);
@@ -170,7 +170,7 @@ test('a receiver that runs out of space halfway frees what it has got', async ()
 
 test('groups that do not fit together arrive one after the other', async () => {
   const { world, behind, source, caughtUp, freeBytes } = await withNodeBehind([1, 2]);
-  freeBytes.set(3, 15 * MIB);
+  freeBytes.set(3, 25 * MIB);
   let restoring = 0;
   for (const group of [1, 2]) {
     source(group).restoredBytes = 10 * MIB;

@@ -61,7 +61,7 @@ export class SnapshotReceiver {
     this.#received.set(header.group, writer.offset);
     let whole: Whole | undefined;
     try {
-      await this.#room.claim(header.group, header.size, writer.offset, header.restoredBytes ?? 0);
+      await this.#room.claim(header.group, expectedSize(header), writer.offset, header.restoredBytes ?? 0);
       whole = await this.#fill(writer, header, pieces);
     } catch (error) {
       // The sender does not resume after that refusal, and the space is needed.
@@ -77,7 +77,7 @@ export class SnapshotReceiver {
     }
     this.#partials.delete(header.group);
     this.#received.delete(header.group);
-    this.#room.forgetShortage(header.group);
+    this.#room.received(header.group);
     return { kind: 'complete', stored: await writer.commit(whole) };
   }
 
@@ -112,7 +112,7 @@ export class SnapshotReceiver {
         const message = `a snapshot is longer than its announced ${header.size} bytes`;
         throw malformedFrame('longer than announced', { message });
       }
-      await this.#room.take(header.group, chunk.length - held, Math.max(header.size, position));
+      await this.#room.take(header.group, chunk.length - held, Math.max(expectedSize(header), position), writer.offset);
       if (held < chunk.length) await writer.write(held === 0 ? chunk : chunk.subarray(held));
     }
     if (isStreamed) return whole;
@@ -154,4 +154,9 @@ export class SnapshotReceiver {
   stop(): void {
     for (const abort of this.#running.values()) abort.abort(transferAborted());
   }
+}
+
+/** A streamed snapshot does not announce its size. It is about as large as the files that it restores. */
+function expectedSize({ size, streamedId, restoredBytes = 0 }: SnapshotStreamHeader): number {
+  return streamedId === undefined ? size : Math.max(size, restoredBytes);
 }

@@ -146,8 +146,7 @@ export class TenantRequests {
       deploys.leaveTo(newer, address.group);
     }
     if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
-    const refusal = operations.stuck.refusalOf(address.key, call);
-    if (refusal !== undefined) throw refusal;
+    operations.checkNotStuck(address.key, call);
     onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given, ...own }, kind);
   }
 

@@ -101,6 +101,11 @@ export class TenantWork {
     meter.ran(database, kind, runtime.now() - ms, hasSucceeded);
   }
 
+  /** Counts the failure of a run that `countRun` has had as a success. */
+  countRefusal(database: string, kind: RunKind): void {
+    this.#parts.meter.refused(database, kind);
+  }
+
   /** Returns a promise, which never rejects, if the time for commands must be checked first. */
   checkClock(group: number): Promise<void> | undefined {
     return this.#parts.node.mayUse(FeatureLevel.databases) ? this.#parts.clock.check(group) : undefined;

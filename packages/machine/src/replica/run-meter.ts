@@ -34,6 +34,12 @@ export class RunMeter {
     if (!hasSucceeded) series.failures++;
   }
 
+  /** A run that was counted as a success has been refused afterwards. */
+  refused(machine: string, kind: RunKind): void {
+    const series = this.#series.get(machine)?.get(kind);
+    if (series !== undefined) series.failures++;
+  }
+
   register(metrics: MetricsRegistry): void {
     const all = [...this.#series.values()].flatMap((kinds) => [...kinds.values()]);
     const each = (valueOf: (series: Series) => number) => (): MetricSample[] =>

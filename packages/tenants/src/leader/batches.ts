@@ -1,7 +1,7 @@
 // How the jobs that wait for one tenant are done together.
 import { toHex } from '@flotilla/bytes';
 import { okResult } from '@flotilla/cluster/internal';
-import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
@@ -10,18 +10,10 @@ import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
 import { type CallsOfCaller, notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
 import { changedMeanwhile, instanceOf, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
+import { isRefusal } from './refusals.js';
 import type { MigrationChoice } from './runner.js';
 import type { Ran, TenantOperations } from './tenant-operations.js';
 import { type Commands, runBothPasses } from './two-passes.js';
-
-/** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
-const REFUSALS: readonly ErrorCode[] = [
-  'InvalidConfig',
-  'InvalidArgument',
-  'LimitExceeded',
-  'QuotaExceeded',
-  'StorageCorrupt',
-];
 
 type Unended = () => readonly WriteJob[];
 
@@ -37,7 +29,7 @@ export async function runQueries(
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let run: Omit<Ran, 'log' | typeof Symbol.dispose> = { outcomes: [] };
   try {
-    if (operations.isOutdated(tenant)) await operations.migrate(tenant);
+    if (operations.isOutdated(tenant)) await operations.migrate(tenant, { kind: 'queries', requests: queries });
     else if (queries.length > 0) {
       using ran = await operations.query(tenant, queries);
       if (!isUnchanged(tenant)) throw changedMeanwhile();
@@ -81,7 +73,7 @@ export async function runWrites(
   };
   try {
     if (fresh[0]?.task.kind === 'calls' && operations.isOutdated(tenant)) {
-      await operations.migrate(tenant);
+      await operations.migrate(tenant, { kind: 'commands', requests: [fresh[0].task] });
       return [...fresh, ...repeats];
     }
     return await runAndLog(operations, tenant, fresh, { log, unended });
@@ -213,6 +205,6 @@ export function resultOf(outcomes: readonly Uint8Array[]): Uint8Array {
 
 /** @throws the error, unless it is the outcome of a call */
 export function refusalOf(error: unknown): Uint8Array {
-  if (!isFlotillaError(error) || error.outcome === 'unknown' || !REFUSALS.includes(error.code)) throw error;
+  if (!isRefusal(error)) throw error;
   return failureOutcome(error);
 }

@@ -1,8 +1,10 @@
 import { reportEvent } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
 import { publicKeyOf } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import type { CallsOfRequest, Run, RunSpec } from './runner.js';
+import { isRefusal } from './refusals.js';
+import type { CallNote, CallsOfRequest, Run, RunSpec, RunWatch } from './runner.js';
 
 /** A call that runs for longer gets an event (ms). */
 const SLOW_MS = 1_000;
@@ -10,6 +12,20 @@ const SLOW_MS = 1_000;
 const QUIET_MS = 60_000;
 
 type EventName = 'tenant.slow_call' | 'tenant.sql_error';
+
+/** The calls of one batch. */
+export type MeteredCalls = Pick<RunSpec, 'kind' | 'requests'>;
+
+interface MeteredCall {
+  readonly name: string;
+  readonly kind: 'query' | 'command' | 'timer' | 'message';
+}
+
+/** The watch of a run, which counts a call whose thread is given up. */
+export interface MeteredWatch extends RunWatch {
+  /** Counts the calls that fail because the run has rejected, unless its thread was given up. */
+  rejected(error: unknown): void;
+}
 
 /** Counts and times the calls of one database, and logs those that are slow or meet an error of SQLite. */
 export class CallMeter {
@@ -21,30 +37,82 @@ export class CallMeter {
     this.#member = member;
   }
 
-  record(key: string, spec: Pick<RunSpec, 'kind' | 'requests'>, run: Pick<Run, 'outcomes' | 'calls'>): void {
-    const { database, node, runner, usage, work } = this.#member;
+  record(key: string, spec: MeteredCalls, run: Pick<Run, 'outcomes' | 'calls'>): void {
     let index = 0;
     for (const [place, outcomes] of run.outcomes.entries()) {
-      const { calls, origin } = spec.requests[place] as CallsOfRequest;
-      const ofCommand = origin?.dueTimer !== undefined ? 'timer' : origin?.sender !== undefined ? 'message' : 'command';
-      for (const [at, outcome] of outcomes.entries()) {
-        const [name = '', { ms = 0, sqlError } = {}] = [calls[at]?.name, run.calls?.[index++]];
-        // The console and an erasure run functions of Flotilla itself.
-        if (!runner.code[spec.kind].includes(name)) continue;
-        work().countRun(database, spec.kind === 'queries' ? 'query' : ofCommand, ms, isReturned(outcome));
-        usage.countCall(database, key, ms);
-        if (ms < SLOW_MS && sqlError === undefined) continue;
-        const fields = { database, key: publicKeyOf(key) ?? '', function: name };
-        if (ms >= SLOW_MS)
-          this.#unlessQuiet('tenant.slow_call', name, (skipped) =>
-            reportEvent(node, { name: 'tenant.slow_call', ...fields, ms: Math.round(ms), skipped }),
-          );
-        if (sqlError !== undefined)
-          this.#unlessQuiet('tenant.sql_error', name, (skipped) =>
-            reportEvent(node, { name: 'tenant.sql_error', ...fields, error: sqlError, skipped }),
-          );
-      }
+      const calls = callsOf(spec.kind, spec.requests[place] as CallsOfRequest);
+      for (const [at, outcome] of outcomes.entries())
+        this.#count(key, calls[at], isReturned(outcome), run.calls?.[index++]);
     }
+  }
+
+  /**
+   * Counts the calls that an error ends without an outcome of their run. An error such as NotLeader is not a failure of
+   * a call. A refusal ends only the first of several commands, because the others get their own attempt.
+   */
+  failed(key: string, { kind, requests }: MeteredCalls, error: unknown): void {
+    const isCrash = isFlotillaError(error, 'Internal');
+    if (!isCrash && !isRefusal(error)) return;
+    const calls = requests.flatMap((request) => callsOf(kind, request));
+    for (const call of isCrash || kind === 'queries' ? calls : calls.slice(0, 1)) this.#count(key, call, false);
+  }
+
+  /** The first call of a recorded run has returned, and the leader has then refused its change. */
+  refusedAfterRun({ kind, requests: [first] }: MeteredCalls, { outcomes }: Pick<Run, 'outcomes'>): void {
+    const [call, outcome] = [first && callsOf(kind, first)[0], outcomes[0]?.[0]];
+    if (this.#isCounted(call) && outcome !== undefined && isReturned(outcome))
+      this.#member.work().countRefusal(this.#member.database, call.kind);
+  }
+
+  watch(key: string, spec: MeteredCalls, given: RunWatch): MeteredWatch {
+    const { runtime } = this.#member;
+    let begunAt = runtime.now();
+    let isGivenUp = false;
+    return {
+      checkBeforeRun: () => given.checkBeforeRun(),
+      isWanted(call, forMs) {
+        begunAt = runtime.now() - forMs;
+        return given.isWanted(call, forMs);
+      },
+      threadGivenUp: (index, isStillRunning) => {
+        isGivenUp = true;
+        const call = spec.requests.flatMap((request) => callsOf(spec.kind, request))[index];
+        this.#count(key, call, false, { ms: runtime.now() - begunAt });
+        given.threadGivenUp(index, isStillRunning);
+      },
+      rejected: (error) => {
+        if (!isGivenUp) this.failed(key, spec, error);
+      },
+    };
+  }
+
+  /** The console and an erasure run functions of Flotilla itself. */
+  #isCounted(call: MeteredCall | undefined): call is MeteredCall {
+    return (
+      call !== undefined && this.#member.runner.code[call.kind === 'query' ? 'queries' : 'commands'].includes(call.name)
+    );
+  }
+
+  #count(
+    key: string,
+    call: MeteredCall | undefined,
+    hasSucceeded: boolean,
+    { ms = 0, sqlError }: Partial<CallNote> = {},
+  ): void {
+    if (!this.#isCounted(call)) return;
+    const [{ database, node, usage, work }, { name, kind }] = [this.#member, call];
+    work().countRun(database, kind, ms, hasSucceeded);
+    usage.countCall(database, key, ms);
+    if (ms < SLOW_MS && sqlError === undefined) return;
+    const fields = { database, key: publicKeyOf(key) ?? '', function: name };
+    if (ms >= SLOW_MS)
+      this.#unlessQuiet('tenant.slow_call', name, (skipped) =>
+        reportEvent(node, { name: 'tenant.slow_call', ...fields, ms: Math.round(ms), skipped }),
+      );
+    if (sqlError !== undefined)
+      this.#unlessQuiet('tenant.sql_error', name, (skipped) =>
+        reportEvent(node, { name: 'tenant.sql_error', ...fields, error: sqlError, skipped }),
+      );
   }
 
   /** @param report Gets the number of events that were left out since the last one */
@@ -54,4 +122,9 @@ export class CallMeter {
     this.#quiet.set(`${event} ${name}`, { until: now + QUIET_MS, skipped: 0 });
     report(quiet?.skipped ?? 0);
   }
+}
+
+function callsOf(ofRun: RunSpec['kind'], { calls, origin }: CallsOfRequest): MeteredCall[] {
+  const ofCommand = origin?.dueTimer !== undefined ? 'timer' : origin?.sender !== undefined ? 'message' : 'command';
+  return calls.map(({ name }) => ({ name, kind: ofRun === 'queries' ? 'query' : ofCommand }));
 }

@@ -3,6 +3,7 @@ import { regainLeadership } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import type { WorkFacts, TenantWork } from '@flotilla/machine/internal';
+import type { Call } from '@flotilla/protocol/internal';
 import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
 import type { MigrationList } from '../deploys/release.js';
@@ -15,7 +16,7 @@ import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { checkLeads, type DatabaseMember, reportTenantEvent } from '../tenant-member.js';
-import { CallMeter } from './call-meter.js';
+import { CallMeter, type MeteredCalls } from './call-meter.js';
 import type { ChangeProposer, Payload } from './change-proposer.js';
 import { CommandWatch } from './command-watch.js';
 import { FileChecks } from './file-checks.js';
@@ -24,6 +25,7 @@ import type { ReadJob, TenantAddress, WriteJob } from './jobs.js';
 import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import { QueryHistory } from './query-history.js';
 import { QueryWatch } from './query-watch.js';
+import { isRefusal } from './refusals.js';
 import {
   type CallsOfRequest,
   type LoadSpec,
@@ -45,6 +47,8 @@ const [VERSIONS_AT_ONCE, VERSION_BYTES] = [256, 6];
 export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders' | 'recorded'> {
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
   log(payload: Payload): Promise<boolean>;
+  /** Counts the first call as failed, although it has returned. */
+  countRefusal?(): void;
 }
 
 interface RunParts {
@@ -136,6 +140,14 @@ export class TenantOperations {
     return record === undefined || !this.#deploys.has(record, wanted);
   }
 
+  /** @throws {FlotillaError} LimitExceeded if the query is like a stuck one */
+  checkNotStuck(key: string, call: Call): void {
+    const refusal = this.stuck.refusalOf(key, call);
+    if (refusal === undefined) return;
+    this.#meter.failed(key, { kind: 'queries', requests: [{ caller: undefined, calls: [call] }] }, refusal);
+    throw refusal;
+  }
+
   /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
   async command(
     tenant: PreparedTenant,
@@ -143,13 +155,22 @@ export class TenantOperations {
     unended: () => readonly WriteJob[],
     facts?: WorkFacts,
   ): Promise<Ran> {
-    const watch = new CommandWatch(this.stuck, tenant.key, jobs, unended);
+    const watch = this.#watchOf(tenant.key, jobs, unended);
     const recursionMs = this.#member.runner.blocks ? RECURSION_MS.command : Infinity;
     return await this.#run(tenant, { kind: 'commands', requests: watch.requests, recursionMs, facts }, watch).catch(
       (error: unknown) => {
         throw watch.refusal ?? error;
       },
     );
+  }
+
+  #watchOf(key: string, jobs: readonly WriteJob[], unended: () => readonly WriteJob[]): CommandWatch {
+    try {
+      return new CommandWatch(this.stuck, key, jobs, unended);
+    } catch (error) {
+      this.#meter.failed(key, { kind: 'commands', requests: jobs.map(({ task }) => task as CallsOfRequest) }, error);
+      throw error;
+    }
   }
 
   /** Rejects as `command` does. */
@@ -184,13 +205,36 @@ export class TenantOperations {
       mustMigrate: false,
       version: record.version,
     };
-    using run = await runner.run(spec, watch);
+    const metered = this.#meter.watch(key, calls, watch);
+    using run = await runner.run(spec, metered).catch((error: unknown) => {
+      // After an error of the copy, the queries run on the tenant's own file.
+      if (isFlotillaError(error, 'Internal')) metered.rejected(error);
+      throw error;
+    });
     this.#meter.record(key, spec, run);
     watch.ended(run);
     return run;
   }
 
+  /** Runs calls, and counts those that fail without an outcome, or after it. */
   async #run(tenant: PreparedTenant, calls: Calls, given: RunWatch): Promise<Ran> {
+    const watch = this.#meter.watch(tenant.key, calls, given);
+    const ran = await this.#runOnFile(tenant, calls, watch).catch((error: unknown) => {
+      watch.rejected(error);
+      throw error;
+    });
+    const countRefusal = (): void => this.#meter.refusedAfterRun(calls, ran);
+    const log = (payload: Payload): Promise<boolean> =>
+      ran.log(payload).catch((error: unknown) => {
+        // If the change of several calls has no space, the first one runs again alone.
+        const runsAgain = isFlotillaError(error, 'QuotaExceeded') && ran.outcomes.flat().length > 1;
+        if (isRefusal(error) && !runsAgain) countRefusal();
+        throw error;
+      });
+    return { ...ran, log, countRefusal };
+  }
+
+  async #runOnFile(tenant: PreparedTenant, calls: Calls, given: RunWatch): Promise<Ran> {
     const { node, runner, runtime } = this.#member;
     const { group, key, replica, record } = tenant;
     const [mustMigrate, version, base] = [this.mustMigrate(tenant), this.#newVersion(), record?.version ?? 0];
@@ -234,8 +278,19 @@ export class TenantOperations {
     }
   }
 
-  /** Migrates an existing tenant, without any call. Rejects as `command` does. */
-  async migrate(tenant: PreparedTenant): Promise<void> {
+  /**
+   * Migrates an existing tenant, without any call. Rejects as `command` does.
+   *
+   * @param waiting The calls that fail if the migration fails
+   */
+  async migrate(tenant: PreparedTenant, waiting: MeteredCalls): Promise<void> {
+    await this.#migrate(tenant).catch((error: unknown) => {
+      this.#meter.failed(tenant.key, waiting, error);
+      throw error;
+    });
+  }
+
+  async #migrate(tenant: PreparedTenant): Promise<void> {
     const begunAt = this.#member.runtime.now();
     using ran = await this.query(tenant, []);
     try {

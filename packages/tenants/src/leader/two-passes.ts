@@ -61,6 +61,7 @@ export async function runBothPasses<T>(
       }
       const alone = commands.replay({ ...batch, calls: batch.calls.slice(0, 1) });
       invariant(alone.firstRefused === 0, 'the first call of a batch does not depend on the later ones');
+      ran.countRefusal?.();
       return { ...operations.withoutChange(tenant, 'confirm', []), replayed: alone };
     } finally {
       // A run that is dropped has written nothing to its tenant.

@@ -1,0 +1,52 @@
+import { internalError, invalidConfig, notReady } from '@flotilla/errors/internal';
+import { callOf, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { expect, test } from 'vitest';
+import { CallMeter, type MeteredCalls } from './call-meter.js';
+
+const request = { caller: undefined, calls: [callOf('f', [])] };
+const twoOf = (kind: MeteredCalls['kind']): MeteredCalls => ({ kind, requests: [request, request] });
+const [CRASH, REFUSAL] = [internalError('crashed'), invalidConfig('migrations', 'failed')];
+
+function metered() {
+  const counted: unknown[] = [];
+  const work = {
+    countRun: (_: string, kind: string, ms: number, hasSucceeded: boolean) => counted.push([kind, ms, hasSucceeded]),
+    countRefusal: (_: string, kind: string) => counted.push(kind),
+  };
+  const member = {
+    database: 'shop',
+    runtime: { now: () => 0 },
+    runner: { code: { commands: ['f'], queries: ['f'] } },
+    usage: { countCall: () => undefined },
+    work: () => work,
+  };
+  return { meter: new CallMeter(member as never), counted };
+}
+
+test.for([
+  { kind: 'commands', error: CRASH, failures: 2 },
+  { kind: 'commands', error: REFUSAL, failures: 1 },
+  { kind: 'queries', error: REFUSAL, failures: 2 },
+  { kind: 'queries', error: notReady('later'), failures: 0 },
+] as const)('$error.code counts as the failure of $failures of two $kind', ({ kind, error, failures }) => {
+  const { meter, counted } = metered();
+  meter.failed('acme', twoOf(kind), error);
+  expect(counted).toEqual(Array.from({ length: failures }, () => [expect.any(String), 0, false]));
+});
+
+test('a call whose thread is given up is counted once, with its time', () => {
+  const { meter, counted } = metered();
+  const given = { checkBeforeRun: () => undefined, isWanted: () => false, threadGivenUp: () => undefined };
+  const watch = meter.watch('acme', twoOf('queries'), given);
+  watch.isWanted(1, 900);
+  watch.threadGivenUp(1, () => true);
+  watch.rejected(CRASH);
+  expect(counted).toEqual([['query', 900, false]]);
+});
+
+test('a refusal after the run counts only for a call that has returned', () => {
+  const { meter, counted } = metered();
+  for (const outcome of [returned(1), failureOutcome(REFUSAL)])
+    meter.refusedAfterRun(twoOf('commands'), { outcomes: [[outcome]] });
+  expect(counted).toEqual(['command']);
+});

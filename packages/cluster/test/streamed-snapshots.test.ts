@@ -146,7 +146,7 @@ test('a peer that the log has moved past gets its next snapshot without a wait f
   expect(source().snapshots).toBe(2);
 });
 
-test('a receiver without space for the snapshot and its files says so at once, and catches up once it has space', async () => {
+test('a receiver without space for a snapshot and its files says so at once, and later catches up', async () => {
   const { world, behind, source, caughtUp, freeBytes } = await withNodeBehind();
   source().restoredBytes = 10 * MIB;
   freeBytes.set(3, 19 * MIB);

@@ -9,8 +9,11 @@ const CODES = { generic: 1, raised: 1_811 };
 /** The rest of these messages comes from the schema. */
 const NAMES_CONSTRAINT = /^(UNIQUE|NOT NULL|CHECK) constraint failed: /;
 /** How the common messages of SQLite with the generic code begin. */
-const KNOWN_START =
-  /^(no such |near "|ambiguous column name|table \S+ (has|already) |fts5: |bad JSON path|malformed JSON|integer overflow|incomplete input|unrecognized token|misuse of |wrong number of arguments|too many |cannot (start|commit|rollback))/;
+const KNOWN_STARTS = [
+  /^(no such |ambiguous column name|table \S+ (has|already) |misuse of |wrong number of arguments|too many )/,
+  /^(near "|incomplete input|unrecognized token|cannot (start|commit|rollback))/,
+  /^(fts5: |bad JSON path|malformed JSON|integer overflow)/,
+];
 
 interface SqliteError extends Error {
   readonly code?: unknown;
@@ -29,7 +32,8 @@ export function sqliteMessageOf(thrown: unknown, args: Uint8Array, causes: numbe
   const { message, errcode = CODES.generic, errstr } = thrown as SqliteError;
   if (errcode === CODES.raised) return 'a trigger has raised an error';
   // On Deno, some errors lack their code, so any unknown text may be from a RAISE.
-  if (errcode === CODES.generic && errstr === undefined && !KNOWN_START.test(message)) return 'a statement has failed';
+  const lacksCode = errcode === CODES.generic && errstr === undefined;
+  if (lacksCode && !KNOWN_STARTS.some((start) => start.test(message))) return 'a statement has failed';
   const text = message.slice(0, MESSAGE_LENGTH_MAX);
   if (NAMES_CONSTRAINT.test(text)) return text;
   const [, start = '', detail = ''] = /^([^:"']*)(.*)/s.exec(text) ?? [];

@@ -1,0 +1,78 @@
+import { toHex } from '@flotilla/bytes';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { decodePlain, encodePlain, NOT_PLAIN } from './plain-values.js';
+import { decodeFirstValue, decodeValue, encodeChecked, encodeValue } from './value-codec.js';
+
+const text = fc.oneof(
+  fc.string({ unit: fc.constantFrom('a', 'é', '\ud83d', '\ude00', '\ufeff', '\0'), maxLength: 14 }),
+  fc.string({ maxLength: 300, size: 'max' }),
+  fc.constantFrom('__proto__', 'constructor', 'id', 'ie', '1'),
+);
+const EDGES = [23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1, 2 ** 53].flatMap((edge) => [
+  edge,
+  -edge,
+  -edge - 1,
+]);
+const leaves = [
+  text,
+  fc.double(),
+  fc.float(),
+  fc.maxSafeInteger(),
+  fc.constantFrom(...EDGES, null, undefined, true, false),
+  fc.uint8Array(),
+];
+const values = fc.anything({
+  key: text,
+  values: leaves,
+  withBigInt: true,
+  withDate: true,
+  withMap: true,
+  withSet: true,
+  withNullPrototype: true,
+});
+const rows = fc.array(fc.dictionary(text, fc.oneof(...leaves), { maxKeys: 4 }));
+
+function outcomeOf(read: () => unknown): unknown {
+  try {
+    return { value: read() };
+  } catch (error) {
+    return (error as { code: string }).code;
+  }
+}
+
+function decodeInGeneral(bytes: Uint8Array): unknown {
+  const [value, rest] = decodeFirstValue(bytes);
+  if (rest.length > 0) throw Object.assign(new Error('bytes are left'), { code: 'MalformedFrame' });
+  return value;
+}
+
+test('rows take the direct way, also beyond the first buffer', () => {
+  const list = Array.from({ length: 3_000 }, (_, id) => ({ id, title: `Größe ${id}`, at: id + 0.1, owner: null }));
+  const bytes = encodePlain(list, () => undefined);
+  expect(toHex(bytes!)).toBe(toHex(encodeChecked(list)));
+  expect(decodePlain(bytes!, () => [NOT_PLAIN, new Uint8Array(0)])).toEqual(list);
+});
+
+test('any value gets the same bytes as from cborg, and is read in the same way', () => {
+  const property = fc.property(fc.oneof(values, rows), (value) => {
+    const bytes = encodeValue(value);
+    expect(toHex(bytes)).toBe(toHex(encodeChecked(value)));
+    expect(toHex(encodeChecked(decodeValue(bytes)))).toBe(toHex(encodeChecked(decodeInGeneral(bytes))));
+  });
+  fc.assert(property, { numRuns: 1_000 });
+});
+
+test('changed or cut bytes give the same value or the same error as with cborg', () => {
+  const property = fc.property(
+    fc.oneof(values, rows),
+    fc.nat(),
+    fc.option(fc.nat({ max: 255 })),
+    (value, place, byte) => {
+      const whole = encodeValue(value);
+      const bytes = byte === null ? whole.subarray(0, place % whole.length) : whole.with(place % whole.length, byte);
+      expect(outcomeOf(() => decodeValue(bytes))).toEqual(outcomeOf(() => decodeInGeneral(bytes)));
+    },
+  );
+  fc.assert(property, { numRuns: 2_000 });
+});

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { threadCountsFor } from './member-limits.js';
+import { openScaleFor, threadCountsFor } from './member-limits.js';
 
 test.for([
   { mib: 256, cores: 64, usual: 3, most: 3 },
@@ -9,4 +9,8 @@ test.for([
   { mib: undefined, cores: 64, usual: 4, most: 4 },
 ])('a member with $mib MiB and $cores cores has $usual to $most threads', ({ mib, cores, usual, most }) => {
   expect(threadCountsFor(mib && mib * 1_048_576, cores)).toEqual({ usual, most });
+});
+
+test('each GiB of memory lets more tenants stay open, up to 8 GiB', () => {
+  expect([undefined, 2 ** 29, 3 * 2 ** 30, 2 ** 36].map(openScaleFor)).toEqual([1, 1, 3, 8]);
 });

@@ -14,7 +14,7 @@ import { digestOfOwnFiles } from './code/own-files.js';
 import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
-import { openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
+import { openScaleFor, openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
 import { differsInOrder } from './running/empty-database.js';
 import { TimeSlices } from './running/time-slices.js';
 import { checkTriggers } from './running/lost-triggers.js';
@@ -57,11 +57,14 @@ export class SqliteScheduler implements TenantRunner {
   readonly #pool: ThreadPool | undefined;
   readonly #scratch: string;
   readonly #share: number;
+  readonly #openScale: number;
   /** A member starts on a full disk too, since its groups may need its vote. Then the first run tests the guard. */
   #isGuarded = false;
   #timer: Timer | undefined;
 
-  constructor({ runtime, functions, threadSource, release, ...settings }: RunnerSettings) {
+  constructor({ runtime, functions, threadSource, release, ...given }: RunnerSettings) {
+    this.#openScale = openScaleFor(runtime.memory?.()?.totalBytes);
+    const settings = { ...given, openScale: this.#openScale };
     this.#runtime = runtime;
     this.#eventLoop = new TimeSlices(runtime);
     this.#engine = new TenantEngine(settings, functions, runtime);
@@ -92,7 +95,7 @@ export class SqliteScheduler implements TenantRunner {
     ensureTemporaryFolder(this.#scratch);
     this.#timer?.cancel();
     this.#closeUnused();
-    const openMax = Math.ceil(this.#share * openTenantsMax(this.#scratch));
+    const openMax = Math.ceil(this.#share * openTenantsMax(this.#scratch, this.#openScale));
     const { module } = this.#origin;
     if (module === undefined) return void (this.#engine.openMax = openMax);
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');

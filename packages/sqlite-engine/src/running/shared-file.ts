@@ -53,6 +53,8 @@ type Tenant = Pick<RunSpec, 'key' | 'paths'>;
 /** A scratch file on which small tenants run, one after the other. */
 export class SharedFile implements Disposable {
   readonly connection: SharedConnection;
+  /** For how many of the last tenants SQLite had to parse the schema. */
+  parsesInRow = 0;
   readonly #file: DiskFile;
   readonly #checksums = new PageChecksums();
   /** The present tenant as it was, and the one before it. One more byte shows a file that is too long. */
@@ -118,6 +120,7 @@ export class SharedFile implements Disposable {
       return false;
     this.#write(bytes);
     const isSameSchema = earlierPages?.every((page) => page <= shape.pages && this.#isAsEarlier(page)) === true;
+    this.parsesInRow = isSameSchema ? 0 : this.parsesInRow + 1;
     if (!isSameSchema) {
       connection.setWritableSchema(false);
       this.#schemas++;

@@ -27,12 +27,13 @@ function runAll(db: Database, statements: string[]): unknown[] {
 const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)')];
 
 /** Applies each change, as a replica would. @param isShared Whether its tenants take turns on one connection */
-function tenantsIn(folder: string, isShared: boolean) {
+function tenantsIn(folder: string, isShared: boolean, runtime = systemRuntime) {
   const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
-  const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, systemRuntime);
+  const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, runtime);
   const records = new Map<string, RunSpec['record']>();
   const disk = nodeDisk(folder, () => Promise.resolve());
   const fileOf = (key: string): string => `${folder}/${key}-${isShared}.sqlite`;
+  const schemas = new Map<string, number>();
   let version = 0;
   function call(key: string, kind: RunSpec['kind'], statements: string[]): unknown {
     const [record, paths] = [records.get(key), { folder, file: fileOf(key), checksums: `${fileOf(key)}.sums` }];
@@ -49,7 +50,8 @@ function tenantsIn(folder: string, isShared: boolean) {
       const keptPages = at === 0 ? (record?.pages ?? 0) : after!.pages;
       writePages(disk, paths, { keptPages, pages: after!.pages, changes }, (_, isRight) => expect(isRight).toBe(true));
     }
-    if (after !== undefined) records.set(key, { ...after, version, migrations: 1, schema: version, changedAtMs: 0 });
+    if (after !== undefined)
+      records.set(key, { ...after, version, migrations: 1, schema: schemas.get(key) ?? version, changedAtMs: 0 });
     if (!isShared) engine.release('');
     try {
       return settle(run.outcomes[0]![0]!);
@@ -57,7 +59,7 @@ function tenantsIn(folder: string, isShared: boolean) {
       return (error as Error).message;
     }
   }
-  return { call, fileOf, [Symbol.dispose]: () => engine.release('') };
+  return { call, fileOf, engine, schemas, [Symbol.dispose]: () => engine.release('') };
 }
 
 const KEYS = ['ada', 'bob', 'cy'];
@@ -156,4 +158,35 @@ test('tenants whose schemas differ only beyond the first page do not get the sch
   tenants.call('cy', 'commands', ['SELECT 1']);
   for (const key of ['ada', 'bob'])
     expect(tenants.call(key, 'queries', ['SELECT * FROM late'])).toEqual([[{ name: `${key}-secret` }]]);
+});
+
+test('a tenant above 128 KiB is opened if there is room, and otherwise copied until the schemas keep differing', async () => {
+  await using folder = await temporaryFolder();
+  using tenants = tenantsIn(folder.path, true);
+  const keys = Array.from({ length: 12 }, (_, at) => `t${at}`);
+  for (const [at, key] of keys.entries()) {
+    tenants.schemas.set(key, 1);
+    tenants.call(key, 'commands', [many(10 + at, 9_000), 'CREATE INDEX late ON t (id)']);
+  }
+  const load = vi.spyOn(SharedFile.prototype, 'load');
+  const copiesWith = (openMax: number): number => {
+    tenants.engine.release('');
+    tenants.engine.openMax = openMax;
+    load.mockClear();
+    for (const key of keys) tenants.call(key, 'queries', ['SELECT count(*) FROM t']);
+    return load.mock.calls.length;
+  };
+  expect([copiesWith(12), copiesWith(1)]).toEqual([0, 8]);
+  load.mockRestore();
+});
+
+test('a large tenant that stays open repeats the check of its opening', async () => {
+  await using folder = await temporaryFolder();
+  let nowMs = 0;
+  using tenants = tenantsIn(folder.path, true, { ...systemRuntime, now: () => nowMs });
+  tenants.call('a', 'commands', [many(60, 9_000)]);
+  writeFileSync(`${tenants.fileOf('a')}.sums`, '');
+  expect(tenants.call('a', 'queries', ['SELECT 1 AS n'])).toEqual([[{ n: 1 }]]);
+  nowMs += 100;
+  expect(() => tenants.call('a', 'queries', ['SELECT 1'])).toThrow('StorageCorrupt');
 });

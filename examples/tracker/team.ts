@@ -21,9 +21,22 @@ export const answers = sqliteTable('answers', {
 });
 export const migrations = new URL('drizzle', import.meta.url);
 
+// One Drizzle serves all calls, which are synchronous. That is faster than a new one for each statement.
+let current: Db;
+const kept = drizzle({
+  get sql() {
+    return current.sql;
+  },
+  transactionSync: <T>(work: () => T) => current.transactionSync(work),
+});
+function orm(db: Db) {
+  current = db;
+  return kept;
+}
+
 /** Arguments come from a page, whatever their types say. A team without people is open to its founder. */
 function check(db: Db, ...texts: string[]): void {
-  const names = drizzle(db).select().from(people).all();
+  const names = orm(db).select().from(people).all();
   if (names.length > 0 && !names.some(({ name }) => name === db.caller)) throw new Error('That is not your team.');
   if (texts.some((each) => typeof each !== 'string' || each === '' || each.length > 200))
     throw new Error('Write 1 to 200 characters.');
@@ -32,14 +45,14 @@ function check(db: Db, ...texts: string[]): void {
 export const commands = {
   invite(db: Db, name: string): void {
     check(db, name);
-    drizzle(db).insert(people).values({ name }).onConflictDoNothing().run();
+    orm(db).insert(people).values({ name }).onConflictDoNothing().run();
     db.send('user', name, 'joined');
   },
   add(db: Db, title: string, dueAt?: number): void {
     check(db, title);
-    const { id } = drizzle(db).insert(issues).values({ title }).returning().get();
+    const { id } = orm(db).insert(issues).values({ title }).returning().get();
     if (dueAt !== undefined)
-      drizzle(db)
+      orm(db)
         .update(issues)
         .set({ timer: db.schedule(dueAt, 'remind', id) })
         .where(eq(issues.id, id))
@@ -47,21 +60,21 @@ export const commands = {
   },
   close(db: Db, id: number): void {
     check(db);
-    db.cancel(drizzle(db).delete(issues).where(eq(issues.id, id)).returning().get()?.timer);
+    db.cancel(orm(db).delete(issues).where(eq(issues.id, id)).returning().get()?.timer);
   },
   ask(db: Db, question: string): void {
     check(db, question);
-    db.effect('answer', [drizzle(db).insert(answers).values({ question }).returning().get().id, question]);
+    db.effect('answer', [orm(db).insert(answers).values({ question }).returning().get().id, question]);
   },
   // No token has a grant for these.
   remind: (db: Db, id: number): void =>
-    drizzle(db)
+    orm(db)
       .update(issues)
       .set({ reminders: sql`reminders + 1` })
       .where(eq(issues.id, id))
       .run(),
   write: (db: Db, id: number, at: number, piece: string): void =>
-    drizzle(db)
+    orm(db)
       .update(answers)
       .set({ text: sql`substr(text, 1, ${at}) || ${piece}` })
       .where(eq(answers.id, id))
@@ -71,8 +84,8 @@ export const commands = {
 export const queries = {
   board(db: Db) {
     check(db);
-    const answer = drizzle(db).select().from(answers).orderBy(desc(answers.id)).get();
-    return { issues: drizzle(db).select().from(issues).orderBy(desc(issues.id)).limit(100).all(), answer };
+    const answer = orm(db).select().from(answers).orderBy(desc(answers.id)).get();
+    return { issues: orm(db).select().from(issues).orderBy(desc(issues.id)).limit(100).all(), answer };
   },
 };
 

@@ -5,9 +5,6 @@ import { GROWTH_USAGE, runGrowth } from './growth/growth-command.js';
 import { MEASUREMENTS } from './measurements.js';
 import { REPORT_USAGE, runReport } from './report/report-command.js';
 
-// Members on Deno start as docs/reference/deno-servers.md starts them.
-process.env['DENO_V8_FLAGS'] ??= '--invocation-count-for-turbofan=500';
-
 type Command = (words: readonly string[]) => number | Promise<number>;
 
 const print = (line: string): void => {

@@ -23,6 +23,7 @@ import { BACKUP } from './puts/backup-command.js';
 import { DATA } from './puts/data-command.js';
 import { ONE_GROUP, PUTS, TOGETHER } from './puts/puts-command.js';
 import { SQLITE } from './sqlite/sqlite-command.js';
+import { APPLICATION } from './tenants/application-command.js';
 import { DATABASES } from './tenants/databases-command.js';
 import { DURABLE_OBJECTS } from './tenants/durable-objects-command.js';
 import { LARGE_TENANT } from './tenants/large-tenant-command.js';
@@ -60,6 +61,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   AUTOMATIC_BACKUPS,
   SQLITE,
   TENANTS,
+  APPLICATION,
   DURABLE_OBJECTS,
   LARGE_TENANT,
   DATABASES,

@@ -1,19 +1,16 @@
-import { copyFile, mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { answersOk, freePort, Subprocess } from '@flotilla/fleet';
+import { build } from 'esbuild';
 
 /** Relative to `dist`. */
-const WORKER = new URL('../workerd/worker.js', import.meta.url);
+const WORKERS = new URL('../workerd/', import.meta.url);
 const READY_MS = 30_000;
 /** So many objects are created in one request, which would otherwise time out. */
 const CREATED_AT_ONCE = 500;
 const CREATORS = 50;
-
-/** What each object runs. The command has one parameter, a blob of `valueBytes`. */
-interface Statements extends Readonly<Record<'schema' | 'command' | 'query', string>> {
-  readonly valueBytes: number;
-}
 
 /** Calls to the objects from `from` to before `to`. */
 interface Calls extends Readonly<Record<'from' | 'to' | 'callers', number>> {
@@ -30,11 +27,17 @@ export class DurableObjects implements AsyncDisposable {
     this.#process = running;
   }
 
-  static async start(folder: string, statements: Statements): Promise<DurableObjects> {
+  /** @param settings The worker gets them as `env.SETTINGS` */
+  static async start(
+    folder: string,
+    worker: 'one-statement.js' | 'application.js',
+    settings: object,
+  ): Promise<DurableObjects> {
     const address = `127.0.0.1:${await freePort()}`;
     await mkdir(join(folder, 'data'), { recursive: true });
-    await copyFile(WORKER, join(folder, 'worker.js'));
-    await writeFile(join(folder, 'sql.json'), JSON.stringify(statements));
+    const [entry, outfile] = [fileURLToPath(new URL(worker, WORKERS)), join(folder, 'worker.js')];
+    await build({ entryPoints: [entry], outfile, bundle: true, format: 'esm', external: ['cloudflare:workers'] });
+    await writeFile(join(folder, 'settings.json'), JSON.stringify(settings));
     await writeFile(join(folder, 'config.capnp'), configuration(address));
     // The path of the program itself: what npm links is a script that starts it.
     const { default: program } = createRequire(import.meta.url)('workerd') as { readonly default: string };
@@ -79,7 +82,7 @@ const config :Workerd.Config = (
 const main :Workerd.Worker = (
   modules = [(name = "worker.js", esModule = embed "worker.js")],
   compatibilityDate = "2026-11-01",
-  bindings = [(name = "SQL", json = embed "sql.json"), (name = "TENANTS", durableObjectNamespace = "Tenant")],
+  bindings = [(name = "SETTINGS", json = embed "settings.json"), (name = "TENANTS", durableObjectNamespace = "Tenant")],
   # Otherwise it would close its objects while the others have their turns, and every call would be a first one.
   durableObjectNamespaces = [(className = "Tenant", uniqueKey = "tenants", enableSql = true, preventEviction = true)],
   durableObjectStorage = (localDisk = "data"),

@@ -33,7 +33,7 @@ async function rowsFor(tables: number, flags: Flags): Promise<Row[]> {
   await using onNode = await TenantCluster.in(join(folder.path, 'node'), flags.number('groups'), tables);
   await using onDeno = await TenantCluster.in(join(folder.path, 'deno'), flags.number('groups'), tables, 'deno');
   const statements = { schema: schemaWith(tables), command: INSERT, query: LAST_ROW, valueBytes: SMALL.length };
-  await using objects = await DurableObjects.start(join(folder.path, 'workerd'), statements);
+  await using objects = await DurableObjects.start(join(folder.path, 'workerd'), 'one-statement.js', statements);
   for (const cluster of [onNode, onDeno]) {
     await cluster.restart(false);
     await cluster.create(0, count, callers);

@@ -1,0 +1,85 @@
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freePorts, type RuntimeName, temporaryFolder } from '@flotilla/fleet';
+import { medianOf } from '../figures/load.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import { cellText, type Row, type Table } from '../figures/table.js';
+import { DurableObjects } from '../peers/durable-objects.js';
+import { Remote } from '../processes/remote.js';
+import type { TeamProcess } from './team-member.js';
+import { sum } from './tenant-cluster.js';
+
+export const APPLICATION: Measurement = {
+  name: 'application',
+  description: `Measures an application that is written as the guide says, on Node and on Deno, in turns with the same code in workerd.
+Each number of tenants has the size at the same place of --kib. It needs 4 GiB of disk.`,
+  flags: { tenants: '1500,30', kib: '300,600', callers: '48', seconds: '3', rounds: '3' },
+  measure,
+};
+
+const PROGRAM = fileURLToPath(new URL('./tenants/team-member.js', import.meta.url));
+/** These rounds do not count. V8 compiles the code of a member during its first thousands of calls. */
+const WARM_ROUNDS = 2;
+
+interface Members extends AsyncDisposable {
+  readonly all: readonly Remote<TeamProcess>[];
+}
+
+async function measure(flags: Flags): Promise<Table> {
+  const sizes = flags.numbers('kib');
+  const rows = [];
+  for (const [at, count] of flags.numbers('tenants').entries())
+    rows.push(...(await rowsFor(count, sizes[at] ?? (sizes[0] as number), flags)));
+  return { rows, notes: ['Flotilla keeps three copies. workerd keeps one, and has all its objects open.'] };
+}
+
+async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]> {
+  const [callers, seconds] = [flags.number('callers'), flags.number('seconds')];
+  await using folder = await temporaryFolder();
+  await using onNode = await membersOn('node', folder.path);
+  await using onDeno = await membersOn('deno', folder.path);
+  await using objects = await DurableObjects.start(join(folder.path, 'workerd'), 'application.js', { kib });
+  const tenants = Array.from({ length: count }, (_, number) => number);
+  for (const { all } of [onNode, onDeno])
+    await Promise.all(
+      all.map((member, at) =>
+        member.call(
+          'create',
+          tenants.filter((each) => each % all.length === at),
+          kib,
+        ),
+      ),
+    );
+  await objects.create(count);
+  const rows = [];
+  for (const kind of ['command', 'query'] as const) {
+    const rateOf = async ({ all }: Members): Promise<number> =>
+      sum(
+        await Promise.all(
+          all.map((member) => member.call('load', kind, count, Math.ceil(callers / all.length), 1_000 * seconds)),
+        ),
+      );
+    const runs: Record<'node' | 'deno' | 'workerd', number>[] = [];
+    for (let round = -WARM_ROUNDS; round < flags.number('rounds'); round++) {
+      const [node, deno] = [await rateOf(onNode), await rateOf(onDeno)];
+      const workerd = await objects.load({ kind, from: 0, to: count, callers }, seconds);
+      if (round >= 0) runs.push({ node, deno, workerd });
+    }
+    const [node, deno, workerd] = [medianOf(runs, 'node'), medianOf(runs, 'deno'), medianOf(runs, 'workerd')];
+    const calls = { calls: kind === 'command' ? 'commands' : 'queries', tenants: `${cellText(count)} of ${kib} KiB` };
+    const ofNode = { 'per s': node, 'workerd per s': workerd, ratio: node / workerd };
+    rows.push({ ...calls, ...ofNode, 'Deno per s': deno, 'Deno / Node': deno / node });
+  }
+  return rows;
+}
+
+async function membersOn(runtime: RuntimeName, folder: string): Promise<Members> {
+  const seeds = (await freePorts(3)).map((port) => `ws://127.0.0.1:${port}`);
+  const all = seeds.map(() => Remote.start<TeamProcess>([PROGRAM], runtime));
+  await Promise.all(
+    all.map((member, at) =>
+      member.call('start', { listen: seeds[at] as string, seeds, folder: join(folder, `${runtime}-${at}`) }),
+    ),
+  );
+  return { all, [Symbol.asyncDispose]: async () => void (await Promise.all(all.map((member) => member.kill()))) };
+}

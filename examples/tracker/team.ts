@@ -27,7 +27,7 @@ const kept = drizzle({
   get sql() {
     return current.sql;
   },
-  transactionSync: <T>(work: () => T) => current.transactionSync(work),
+  transactionSync: (work: () => unknown) => current.transactionSync(work),
 });
 function orm(db: Db) {
   current = db;

@@ -262,3 +262,17 @@ test('a member that lacks the key of the others writes nothing, and neither do a
   await until('they have refused', () => failures() > before + 2);
   expect(objects('*/*')).toHaveLength(1);
 });
+
+test('a writer that has kept the old key gives way to the members with the new one', async () => {
+  const { start, nextRun, at, objects } = await scene(3);
+  const others = await Promise.all([start(0), start(1, { backups: undefined }), start(2, { backups: undefined })]);
+  await nextRun();
+  const encryptionKey = 'k'.repeat(32);
+  for (const place of [1, 2]) {
+    await others[place]!.member.stop();
+    await start(place, {}, { encryptionKey });
+  }
+  await until('a new series has a point', () => objects('*/*').length === 2);
+  await nextRun();
+  await restore({ from: at('backups'), folder: at('3'), encryptionKey });
+});

@@ -20,6 +20,7 @@ export { type Compiled, hasVirtualTables, PlainConnection, statementCache } from
 export { temporaryObjects } from './connection/temporary-objects.js';
 export type {
   Database,
+  // oxlint-disable-next-line typescript/no-deprecated -- programs of earlier releases import it
   DrizzleCursor,
   RawRows,
   SqlCalls,

@@ -4,6 +4,7 @@ import type { SqlCalls, SqlFunctions } from '@flotilla/sqlite-engine/internal';
 
 export type {
   Database,
+  // oxlint-disable-next-line typescript/no-deprecated -- programs of earlier releases import it
   DrizzleCursor,
   RawRows,
   SqlCalls,

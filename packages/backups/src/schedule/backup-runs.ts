@@ -44,7 +44,7 @@ export class BackupRuns {
     const wasFull = await this.#addPointAfter(newest).catch(async (error: unknown) => {
       // A full store takes the next point only after pruning. The first error says more than any that pruning meets.
       this.#open = undefined;
-      await this.#prune().catch(() => undefined);
+      if (!isSilence(error)) await this.#prune().catch(() => undefined);
       throw error;
     });
     await this.#prune();
@@ -52,6 +52,8 @@ export class BackupRuns {
   }
 
   async #addPointAfter(newest: ListedSeries | undefined): Promise<boolean> {
+    // Otherwise a forgotten member would go on with a key that the others have replaced.
+    if (2 * this.#othersWithAnotherKey > this.#others.length + 1) throw keyOfMinority();
     const continued = newest && (await this.#continue(newest).catch((error: unknown) => this.#giveUpSeries(error)));
     if (continued !== undefined) {
       try {
@@ -115,20 +117,19 @@ export class BackupRuns {
       settings: { place },
       signal,
     } = this.#parts;
-    const own = keyIdOf(place);
-    const differing = this.#others.filter(({ keyId }) => keyId !== own).length;
-    if (2 * differing > this.#others.length)
-      throw invalidConfig(
-        'encryptionKey',
-        'this member does not have the same key as most members, so it begins no series',
-      );
-    if (own !== null || newest === undefined) return;
+    if (2 * this.#othersWithAnotherKey > this.#others.length) throw keyOfMinority();
+    if (place.encryptionKey !== undefined || newest === undefined) return;
     const refusal: unknown = await newest.series
       .readIndex(lastIndexOf(newest).name, signal)
       .catch((error: unknown) => error);
     if (!isOfKey(refusal)) return;
     const advice = 'Give the key again. To go on without encryption, name another folder or prefix';
     throw invalidConfig('encryptionKey', `is missing, and the backups in ${place.store.name} are encrypted. ${advice}`);
+  }
+
+  get #othersWithAnotherKey(): number {
+    const own = keyIdOf(this.#parts.settings.place);
+    return this.#others.filter(({ keyId }) => keyId !== own).length;
   }
 
   #timeMs(): number {
@@ -164,7 +165,7 @@ export class BackupRuns {
     const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
     const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output).catch(
       async (error: unknown) => {
-        await output.packs.discard();
+        if (!isSilence(error)) await output.packs.discard();
         throw error;
       },
     );
@@ -210,6 +211,18 @@ export class BackupRuns {
       throw error;
     }
   }
+}
+
+function keyOfMinority(): Error {
+  return invalidConfig(
+    'encryptionKey',
+    'this member does not have the same key as most members, so it writes no backups',
+  );
+}
+
+/** Cleaning up after such a failure would only delay its report, and the turn of another member. */
+function isSilence(error: unknown): boolean {
+  return isFlotillaError(error, 'Timeout') || isFlotillaError(error, 'Unreachable');
 }
 
 function isOfKey(error: unknown): boolean {

@@ -43,6 +43,8 @@ export class RunOutput {
   readonly #indexes = { count: 0, bytes: 0 };
   #saved: { readonly atMs: number; readonly bytes: number };
   #isSaving = false;
+  /** A later index may name this one as its parent. So after a failure, every later index fails too. */
+  #lastIndex: Promise<unknown> = Promise.resolve();
 
   constructor(open: OpenSeries, parts: OutputParts) {
     const { runtime, signal, limits } = parts;
@@ -80,7 +82,13 @@ export class RunOutput {
   }
 
   /** Copies may go on meanwhile. Their later changes belong to the next index. */
-  async writeIndex(kind: IndexKind, timeMs: number, point: PointFacts | undefined): Promise<IndexName> {
+  writeIndex(kind: IndexKind, timeMs: number, point: PointFacts | undefined): Promise<IndexName> {
+    const written = this.#lastIndex.then(() => this.#writeIndex(kind, timeMs, point));
+    this.#lastIndex = written;
+    return written;
+  }
+
+  async #writeIndex(kind: IndexKind, timeMs: number, point: PointFacts | undefined): Promise<IndexName> {
     const { numbers, signal } = this.#parts;
     const { open } = this;
     const { series } = open;

@@ -260,13 +260,13 @@ function withClocks(
     one: Instance<typeof alarm>,
     runtime: Runtime,
     stepClock: (ms: number) => void,
-    slowDownPeer: () => void,
+    slowDownPeers: (count: number) => void,
   ) => Promise<void>,
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const network = new MemoryNetwork({ runtime });
-  const seeds = ['mem://n1', 'mem://n2', 'mem://n3'].slice(0, size);
+  const seeds = ['mem://n1', 'mem://n2', 'mem://n3', 'mem://n4', 'mem://n5'].slice(0, size);
   const start = async (address: string) => {
     const own = world.createRuntime();
     const { node } = await startKvNode({
@@ -287,9 +287,11 @@ function withClocks(
       runtime,
     });
     const leader = members.find(({ node }) => node.groupStatus(1).role === 'leader')!;
-    const slowDownPeer = (): void =>
-      network.setLatency(300, members.find((each) => each !== leader)!.name, leader.name);
-    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms), slowDownPeer);
+    const slowDownPeers = (count: number): void => {
+      for (const { name } of members.filter((each) => each !== leader).slice(0, count))
+        network.setLatency(300, name, leader.name);
+    };
+    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms), slowDownPeers);
   };
   return world.settle(run());
 }
@@ -312,13 +314,19 @@ test.each([3_600_000, -3_600_000])(
     }),
 );
 
-test('a leader whose clock jumps keeps the right time, although one voter answers too late', () =>
-  withClocks(3, async (one, runtime, stepClock, slowDownPeer) => {
-    await one.pad(1);
-    slowDownPeer();
-    stepClock(1_500_000);
-    expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
-  }));
+test.for([
+  { size: 3, slow: 1 },
+  { size: 5, slow: 3 },
+])(
+  'a leader whose clock jumps keeps the right time, although $slow of $size voters answer too late',
+  ({ size, slow }) =>
+    withClocks(size, async (one, runtime, stepClock, slowDownPeers) => {
+      await one.pad(1);
+      slowDownPeers(slow);
+      stepClock(1_500_000);
+      expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
+    }),
+);
 
 test('on a single member, this.now waits out a small step back, and follows the correction of a wrong clock', () =>
   withClocks(1, async (one, runtime, stepClock) => {

@@ -64,13 +64,18 @@ export class CheckedClock {
 
   /**
    * After a jump, a slow voter may leave the check without a majority either way. Then the time from before the jump
-   * stands in for this node's clock, and counts if that makes a majority.
+   * counts, unless most of the voters that have answered are nearer to the new time, as after a suspension.
    */
-  #timeBeforeJump(at: number, readings: ClockReadings | undefined): number | undefined {
-    if (readings === undefined || this.#rightSkewMs === undefined) return undefined;
-    const ms = at + this.#rightSkewMs;
-    const clocks = new Map(readings.clocks).set(this.#node.nodeId, { lowMs: ms, highMs: ms });
-    return judged(ms, { ...readings, clocks }).isRight ? ms : undefined;
+  #timeBeforeJump(at: number, ownMs: number, readings: ClockReadings | undefined): number | undefined {
+    const beforeMs = at + (this.#rightSkewMs ?? ownMs - at);
+    if (Math.abs(ownMs - beforeMs) <= TOLERANCE_MS) return undefined;
+    const others =
+      readings?.voters.flatMap((voter) => (voter === this.#node.nodeId ? [] : (readings.clocks.get(voter) ?? []))) ??
+      [];
+    // Without any answer, only an earlier verdict speaks against the clock.
+    if (others.length === 0) return this.#verdict?.majorityMs === undefined ? undefined : beforeMs;
+    const nearer = others.filter(({ lowMs }) => Math.abs(lowMs - beforeMs) < Math.abs(lowMs - ownMs));
+    return 2 * nearer.length >= others.length ? beforeMs : undefined;
   }
 
   #ask(group: number): void {
@@ -79,7 +84,7 @@ export class CheckedClock {
     const done = (readings: ClockReadings | undefined): void => {
       const [at, ownMs] = [runtime.now(), runtime.wallClock()];
       const judgement = judged(ownMs, readings);
-      const { isRight, majorityMs = isRight ? undefined : this.#timeBeforeJump(at, readings) } = judgement;
+      const { isRight, majorityMs = isRight ? undefined : this.#timeBeforeJump(at, ownMs, readings) } = judgement;
       this.#verdict = { at, skewMs: ownMs - at, isRight, majorityMs };
       if (isRight) this.#rightSkewMs = ownMs - at;
       this.#checks.delete(group);

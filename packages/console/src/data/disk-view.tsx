@@ -8,7 +8,11 @@ export function DiskView(props: { readonly disk: NonNullable<ConsoleStatus['disk
   return (
     <section class="card" aria-label="Disk">
       <h2>Disk of this server</h2>
-      {props.isLow ? <p class="failure">Tenants cannot grow. Free some space, or add servers.</p> : null}
+      {props.isLow ? (
+        <p class="failure">
+          Tenants cannot grow. Free some space, add servers, or replace this server with one that has a larger disk.
+        </p>
+      ) : null}
       <div class="quotas">
         <label>
           Used

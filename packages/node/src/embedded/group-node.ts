@@ -69,6 +69,7 @@ export class GroupNode extends RaftNode implements GroupServer {
         logger.warn(name, fields);
       },
       filesSetAside: (group, path) => logger.warn('group.files_kept', { group, path }),
+      commandsSlowed: (group) => logger.warn('snapshot.commands_slowed', { group }),
     });
     void this.#catchUp();
   }

@@ -9,6 +9,7 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'repair.deferred',
   'catalog.save_failed',
   'snapshot.failed',
+  'snapshot.commands_slowed',
   'peer.refused',
   'join.attempt_failed',
   'founding.waiting',

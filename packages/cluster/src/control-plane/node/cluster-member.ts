@@ -214,6 +214,7 @@ export class ClusterMember {
         if (error === undefined) onEvent({ name: 'snapshot.sent', group, peer });
         else onEvent({ name: 'snapshot.failed', group, peer, error: error.message });
       },
+      commandsSlowed: (group) => onEvent({ name: 'snapshot.commands_slowed', group }),
       groupStopped: (group, error) => onEvent({ name: 'group.stopped', group, error: error.message }),
       groupReopened: (group, source) => onEvent({ name: source === 'own' ? 'group.reopened' : 'group.rebuilt', group }),
       filesSetAside: (group, path) => onEvent({ name: 'group.files_kept', group, path }),

@@ -75,6 +75,10 @@ export class Observers implements Required<GroupObserver> {
   snapshotSent(group: number, peer: number, error: Error | undefined, isOwnFault?: boolean): void {
     for (const observer of this.#observers) callObserver(() => observer.snapshotSent?.(group, peer, error, isOwnFault));
   }
+
+  commandsSlowed(group: number): void {
+    for (const observer of this.#observers) callObserver(() => observer.commandsSlowed?.(group));
+  }
 }
 
 function callObserver(call: () => void): void {

@@ -9,19 +9,21 @@ const PEER = 2;
 function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
   const world = new VirtualWorld({ seed: 1 });
   const transfers = new Map<PacedGroup, TransferProgress>();
+  const interrupted = new Set<PacedGroup>();
+  const seen = { isLogDropped: false, slowed: 0, longestPauseMs: 0 };
   const pace = new CatchUpPace<PacedGroup>(
     world.createRuntime(),
     { nodeBytesMax: nodeMib * MIB, nodeEntriesMax },
     {
       neededAfter: (group) => transfers.get(group)?.index ?? Infinity,
-      progressOf: (group) => [transfers.get(group) ?? []].flat(),
+      progressOf: (group) => (interrupted.has(group) ? [] : [transfers.get(group) ?? []].flat()),
     },
+    () => seen.slowed++,
   );
   const leaders: ReturnType<typeof leaderWith>[] = [];
   const addLeader = (learners: number[] = []) => leaders[leaders.push(leaderWith(learners)) - 1]!;
   const send = (group: PacedGroup, mib: number): void =>
     void transfers.set(group, { index: group.appliedIndex, totalBytes: mib * MIB, sentBytes: 0 });
-  const seen = { isLogDropped: false };
   /** Resolves to the number of entries that were accepted. The rates are in MiB. */
   const run = async (seconds: number, { sentPerSecond = 0, storedPerSecond = 0 } = {}): Promise<number> => {
     let accepted = 0;
@@ -32,6 +34,8 @@ function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
           accepted++;
           pace.applied(group);
         }
+        state.pausedMs = state.isThrottled ? state.pausedMs + 100 : 0;
+        seen.longestPauseMs = Math.max(seen.longestPauseMs, state.pausedMs);
         seen.isLogDropped ||= pace.mustDropLog(group);
         state.stored = Math.min(group.appliedIndex, state.stored + storedPerSecond / 10);
       }
@@ -43,11 +47,11 @@ function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
     }
     return accepted;
   };
-  return { pace, addLeader, send, seen, run };
+  return { pace, addLeader, send, interrupted, seen, run };
 }
 
 function leaderWith(learners: number[]) {
-  const state = { isThrottled: false, isPeerActive: true, stored: 0 };
+  const state = { isThrottled: false, pausedMs: 0, isPeerActive: true, stored: 0 };
   const group = {
     state: 'running' as const,
     isLeader: true,
@@ -60,7 +64,7 @@ function leaderWith(learners: number[]) {
       bytesAfter: (index: number): number | undefined => group.log.bytes - index * MIB,
     },
     confState: { learners },
-    requests: { throttleProposals: (is: boolean) => void (state.isThrottled = is) },
+    requests: { throttleProposals: (is: boolean) => void Object.assign(state, { isThrottled: is, pausedMs: 0 }) },
   };
   return { state, group };
 }
@@ -87,7 +91,6 @@ async function afterTransfer(learners: number[] = []) {
 test.for([
   { nodeMib: 1_024, snapshotMib: 10_240, sentPerSecond: 10 },
   { nodeMib: 128, snapshotMib: 300, sentPerSecond: 5 },
-  { nodeMib: 128, snapshotMib: 60, sentPerSecond: 0.1 },
 ])(
   'a transfer spreads a quarter of the budget over its whole length: %o',
   async ({ nodeMib, snapshotMib, sentPerSecond }) => {
@@ -97,20 +100,39 @@ test.for([
     const [first, second] = [await run(half, { sentPerSecond }), await run(half - 1, { sentPerSecond })];
     expect(first + second).toBeLessThanOrEqual(nodeMib / 4 + 1);
     expect(second).toBeGreaterThan(nodeMib / 16);
-    expect(seen.isLogDropped).toBe(false);
+    expect(seen).toMatchObject({ isLogDropped: false, slowed: 1 });
     await run(2, { sentPerSecond });
     expect(await run(10)).toBe(100);
   },
 );
 
 test('a transfer whose log fits slows no command', async () => {
-  const { group, send, run } = underLoad();
+  const { group, send, seen, run } = underLoad();
   send(group, 1_000);
   expect(await run(20, { sentPerSecond: 50 })).toBe(200);
+  expect(seen.slowed).toBe(0);
+});
+
+test('no pause lasts over 5 s, however slow the transfer is', async () => {
+  const { group, send, seen, run } = underLoad([], 128);
+  send(group, 1_000);
+  await run(60, { sentPerSecond: 0.1 });
+  expect(seen.longestPauseMs).toBeGreaterThan(4_000);
+  expect(seen.longestPauseMs).toBeLessThanOrEqual(5_000);
+});
+
+test('an interrupted transfer loses its log once that has half of the planned size', async () => {
+  const { group, send, interrupted, seen, run } = underLoad([], 128);
+  send(group, 100);
+  interrupted.add(group);
+  expect(await run(1.6)).toBe(16);
+  expect(seen.isLogDropped).toBe(false);
+  await run(0.1);
+  expect(seen.isLogDropped).toBe(true);
 });
 
 test('transfers that begin one after another share the budget', async () => {
-  const { addLeader, send, seen, run } = nodeWith(128);
+  const { addLeader, send, seen, run } = nodeWith(256);
   for (let count = 0; count < 8; count++) {
     send(addLeader().group, 100);
     await run(20, { sentPerSecond: 1 });

@@ -17,6 +17,8 @@ const OF_LIMIT = { slack: 1 / 16, planned: 1 / 2, brake: 3 / 4 };
 const UNSENT_SHARE_MIN = 1 / 16;
 /** The rate of commands while a peer is stuck, in bytes per ms, and the longest pause for that rate, in ms. */
 const STUCK = { rate: 500, pauseMsMax: 2_000 };
+/** No pause is longer, in ms. That is half of a call's default timeout, since serving comes before any transfer. */
+const PAUSE_MS_MAX = 5_000;
 /** The time between two measurements of the backlogs, in ms. */
 const MEASURE_MS = 20;
 
@@ -54,17 +56,21 @@ interface Holder {
   isThrottled: boolean;
   /** Until then, its commands also wait for a peer that is stuck. */
   pausedUntilMs: number;
+  /** The end of the present pause at the latest. */
+  releaseAtMs: number;
+  wasThrottled: boolean;
 }
 
 /**
  * Slows the commands of a machine on disk while its snapshot is sent, and until the peer has caught up. That can take
  * hours, and the log after the snapshot stays in memory. So each byte that is sent allows the commands an equal part of
  * the memory that is left. At full speed the log would reach its limit first, and the peer would need one snapshot
- * after another. Commands do not wait for a peer that is stuck, so only such a peer lets the log reach the limit.
+ * after another. Commands never wait for long, so a peer that is stuck or far too slow lets the log reach the limit.
  */
 export class CatchUpPace<G extends PacedGroup> {
   readonly #runtime: Runtime;
   readonly #transfers: Transfers<G>;
+  readonly #slowed: (group: G) => void;
   readonly #trailing: TrailingPeers;
   readonly #limitBytes: number;
   /** An entry counts as at least this many bytes, so that small entries stay within the node's limit on entries. */
@@ -75,11 +81,14 @@ export class CatchUpPace<G extends PacedGroup> {
   #measuredAtMs = -Infinity;
   #timer: Timer | undefined;
 
+  /** @param slowed Called when the commands of a group first wait for a transfer */
   constructor(
     runtime: Runtime,
     budget: Pick<SnapshotOptions, 'nodeBytesMax' | 'nodeEntriesMax'>,
     transfers: Transfers<G>,
+    slowed: (group: G) => void,
   ) {
+    this.#slowed = slowed;
     const nodeBytes = Math.min(budget.nodeBytesMax, Number.MAX_SAFE_INTEGER);
     this.#runtime = runtime;
     this.#transfers = transfers;
@@ -102,6 +111,10 @@ export class CatchUpPace<G extends PacedGroup> {
   mustDropLog(group: G): boolean {
     const others = [...this.#holders.keys()].filter((each) => each !== group).map((each) => this.#heldBytes(each));
     const own = this.#heldBytes(group);
+    // Commands do not wait for an interrupted transfer. Beginning it anew is better than resuming without any budget.
+    const isInterrupted =
+      this.#transfers.progressOf(group).length === 0 && this.#trailing.neededAfter(group) === Infinity;
+    if (isInterrupted && own > (this.#limitBytes * OF_LIMIT.planned) / 2) return true;
     return own + sum(others) > this.#limitBytes && own >= Math.max(...others);
   }
 
@@ -109,7 +122,13 @@ export class CatchUpPace<G extends PacedGroup> {
   applied(group: G): void {
     if (!this.#holders.has(group)) {
       if (this.neededAfter(group) === Infinity) return;
-      this.#holders.set(group, { heldBytes: 0, isThrottled: false, pausedUntilMs: -Infinity });
+      this.#holders.set(group, {
+        heldBytes: 0,
+        isThrottled: false,
+        pausedUntilMs: -Infinity,
+        releaseAtMs: -Infinity,
+        wasThrottled: false,
+      });
     }
     const nowMs = this.#runtime.now();
     if (nowMs - this.#measuredAtMs < MEASURE_MS) return;
@@ -173,11 +192,14 @@ export class CatchUpPace<G extends PacedGroup> {
     if (!holder.isThrottled) {
       const addedBytes = Math.max(0, ...awaited.map((backlog) => backlog.addedBytes));
       holder.pausedUntilMs = nowMs + Math.min(STUCK.pauseMsMax, addedBytes / STUCK.rate);
+      holder.releaseAtMs = nowMs + PAUSE_MS_MAX;
     }
-    const isThrottled = awaited.some(
-      ({ advancedAtMs }) => nowMs < Math.max(holder.pausedUntilMs, advancedAtMs + STUCK_AFTER_MS),
-    );
+    const isThrottled =
+      nowMs < holder.releaseAtMs &&
+      awaited.some(({ advancedAtMs }) => nowMs < Math.max(holder.pausedUntilMs, advancedAtMs + STUCK_AFTER_MS));
     if (isThrottled !== holder.isThrottled) group.requests.throttleProposals(isThrottled);
+    if (isThrottled && !holder.wasThrottled) this.#slowed(group);
+    holder.wasThrottled ||= isThrottled;
     holder.isThrottled = isThrottled;
   }
 

@@ -62,7 +62,9 @@ export class SnapshotTaker {
     this.#sender = sender;
     this.#slots = new Semaphore(context.options.takesMax);
     this.#followers = new FollowerNeeds(context.runtime);
-    this.#pace = new CatchUpPace<Group>(context.runtime, context.options, sender);
+    this.#pace = new CatchUpPace<Group>(context.runtime, context.options, sender, (group) =>
+      context.groups.set.observers.commandsSlowed(group.id),
+    );
     this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
     this.#sleeping = new SleepingLogs(context.runtime, (group) => this.#release(group));
     this.#idle = new IdleLogs(context.runtime, (group) => this.request(group));

@@ -14,6 +14,8 @@ export const NIGHTLY_TESTS: readonly string[] = [
   'packages/sqlite/test/{beside-plain-sqlite,healing,members}.slow.test.ts',
   // CI keeps streamed-snapshots and the members on small disks of tenant-room.
   'packages/flotilla/e2e/full-disks.test.ts',
+  // CI keeps rooms.
+  'examples/rooms/{faults,host,sync}.test.ts',
   // CI keeps the nemesis of tenants.
   'tools/proof/process-nemesis/e2e/{http,nemesis}.test.ts',
   // CI keeps simulate, the subjects of tenants and deploys, and its step `simulator`.

@@ -27,12 +27,13 @@ function codeBlocks(text) {
 
 /**
  * The ts blocks of a text: { code, line, output, runs }. A block marked `continues` continues the one before it. A
- * block marked `declaration` needs a browser or a cluster, so it is type-checked but does not run.
+ * block marked `declaration` needs a browser or a cluster, so it is type-checked but does not run. A block marked
+ * `excerpt` is not a program.
  */
 export function programs(text) {
   const list = [];
   for (const { language, attributes, code, line, output } of codeBlocks(text)) {
-    if (language !== 'ts') continue;
+    if (language !== 'ts' || attributes === 'excerpt') continue;
     const last = list.at(-1);
     if (attributes === 'continues') {
       last.code += code;
@@ -56,6 +57,17 @@ export function namedFiles(text, extensions = ['mjs']) {
     const [, name, extension] = /^(?:\/\/|<!--) (\S+\.(\w+))(?: -->)?\n/.exec(code) ?? [];
     return extensions.includes(extension) ? [{ name, code, line }] : [];
   });
+}
+
+/** The blocks marked `excerpt`, whose first line is a comment with the path of their file: { path, code, line }. */
+export function excerpts(text) {
+  return codeBlocks(text)
+    .filter(({ attributes }) => attributes === 'excerpt')
+    .map(({ code, line }) => ({
+      path: code.slice('// '.length, code.indexOf('\n')),
+      code: code.replace(/.*\n/, ''),
+      line,
+    }));
 }
 
 /** The sh blocks of a text. With a heading, only those of that section. */

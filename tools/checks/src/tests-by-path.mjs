@@ -24,6 +24,8 @@ export const TESTS_BY_PATH = [
     'packages/{backups,node/src/backups,node/src/restore,tenants/src/backup,client/src/backup}/**',
     ['packages/flotilla/test/automatic-backups*', 'packages/simulator/src/subjects/database-subject*'],
   ],
+  ['packages/client/src/{presence,lock}/**', ['examples/rooms/**']],
+  ['examples/rooms/**', checks('docs')],
   ['packages/client/**', server('clients', 'locks')],
   [
     'packages/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
@@ -33,6 +35,7 @@ export const TESTS_BY_PATH = [
       'packages/simulator/src/subjects/{tenant,deploy,database}-subject*',
       'packages/flotilla/test/databases*',
       'examples/tracker/**',
+      'examples/rooms/{rooms,sync}.test.ts',
       ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
     ],
   ],

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { excerpts } from '../src/examples.mjs';
 import { examples, pages, saveExamples } from '../src/pages.mjs';
 import { run } from '../src/processes.mjs';
 import { registryFetches } from '../src/registry-fetches.mjs';
@@ -30,6 +31,16 @@ test('every flag that a page gives to flotilla is in the reference', () => {
       .map((command) => `${page}: ${command}`),
   );
   expect(unknown).toEqual([]);
+});
+
+test('every excerpt is in its file, apart from indentation', () => {
+  const unindented = (code) => code.replaceAll(/^ +/gm, '');
+  const outdated = pages.flatMap((page) =>
+    excerpts(read(page))
+      .filter(({ path, code }) => !unindented(read(path)).includes(unindented(code)))
+      .map(({ line }) => `${page}:${line}`),
+  );
+  expect(outdated).toEqual([]);
 });
 
 describe('unpublished packages', () => {

@@ -1,0 +1,119 @@
+// The database of one Yjs document. The members import this module, and so do their threads.
+import type { Database } from 'flotilla/sqlite';
+import * as Y from 'yjs';
+
+/** A page sends a larger update in parts, since a token may write 256 KiB at a time. */
+export const PART_BYTES = 128 * 1024;
+/** So an update has at most 8 MiB. */
+export const PARTS_MAX = 64;
+/** The result of a query may have 2 MiB. */
+const RESULT_BYTES = 512 * 1024;
+const UPLOAD_MS = 3_600_000;
+const COMPACT_EVERY = 500;
+/** Compaction leaves the newest rows alone, so that open pages need not read the snapshot. */
+const RECENT_ROWS = 100;
+/** A page that is further behind must start again. */
+const KEPT_STAMPS = 10_000;
+
+/** Names a row. Ids are used again after a restore or a removal, but the random stamp of a row is not. */
+export type Mark = { id: number; stamp: string };
+/** The newest row that a page has read, and the newest row that it has written. */
+export type Progress = { read: Mark | undefined; written: Mark | undefined };
+/** Some bytes of a row, whose whole data has `size` bytes. */
+export type Piece = Mark & { isSnapshot: number; size: number; data: Uint8Array };
+/** The parts that a page has staged. */
+export type Upload = { name: string; count: number };
+
+export const migrations = [
+  `CREATE TABLE updates (id INTEGER PRIMARY KEY, stamp TEXT NOT NULL, isSnapshot INTEGER NOT NULL DEFAULT 0, data BLOB);
+   CREATE INDEX with_data ON updates (id) WHERE data IS NOT NULL;
+   CREATE TABLE parts (upload TEXT, number INTEGER, expiresAt INTEGER, data BLOB, PRIMARY KEY (upload, number))`,
+];
+
+export const commands = {
+  /** Stores one part of a large update, which `push` completes. */
+  stage(db: Database, upload: string, number: number, part: Uint8Array): void {
+    checkPart(part);
+    if (typeof upload !== 'string' || upload.length > 36) throw new Error('An upload has a name of up to 36 letters.');
+    if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1) throw new Error('The change is too large.');
+    db.prepare('DELETE FROM parts WHERE expiresAt < ?').run(db.now);
+    db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
+  },
+
+  /** Appends an update. Returns undefined, and stores nothing, if the page must start again. */
+  push(db: Database, progress: Progress, lastPart: Uint8Array, upload?: Upload): Mark | undefined {
+    checkPart(lastPart);
+    if (!hasRowsOf(db, progress)) return undefined;
+    const update = upload === undefined ? lastPart : joinBytes([...takeParts(db, upload), lastPart]);
+    Y.decodeUpdate(update); // Throws for bytes that are not an update.
+    const stamp = crypto.randomUUID();
+    const id = Number(db.prepare('INSERT INTO updates (stamp, data) VALUES (?, ?)').run(stamp, update).lastInsertRowid);
+    // Only compaction frees deleted text, so a few large pastes could otherwise fill the tenant.
+    if (upload !== undefined) compact(db, id - 1);
+    else if (id % COMPACT_EVERY === 0) compact(db, id - RECENT_ROWS);
+    return { id, stamp };
+  },
+};
+
+export const queries = {
+  /**
+   * Returns the rows after `progress.read`, without the first `offset` bytes of the first row. Only the last piece may
+   * lack the end of its row. Returns undefined if the page must start again.
+   */
+  after(db: Database, progress: Progress, offset: number): Piece[] | undefined {
+    if (!hasRowsOf(db, progress)) return undefined;
+    const next = db.prepare<Piece>(
+      `SELECT id, stamp, isSnapshot, length(data) AS size, substr(data, ?, ?) AS data
+       FROM updates WHERE id > ? AND data IS NOT NULL ORDER BY id LIMIT 1`,
+    );
+    const pieces: Piece[] = [];
+    for (let bytesLeft = RESULT_BYTES; bytesLeft > 0;) {
+      const previous = pieces.at(-1) ?? progress.read;
+      const piece = next.get(pieces.length === 0 ? offset + 1 : 1, bytesLeft, previous?.id ?? 0);
+      if (piece === undefined) break;
+      pieces.push(piece);
+      bytesLeft -= piece.data.length;
+    }
+    return pieces;
+  },
+};
+
+/** Arguments come from a page, whatever their types say. */
+function checkPart(part: Uint8Array): void {
+  if (!(part instanceof Uint8Array) || part.length > PART_BYTES) throw new Error(`Send up to ${PART_BYTES} bytes.`);
+}
+
+function hasRowsOf(db: Database, { read, written }: Progress): boolean {
+  const row = db.prepare('SELECT 1 FROM updates WHERE id = ? AND stamp = ?');
+  return [read, written].every((mark) => mark === undefined || row.get(mark.id, mark.stamp) !== undefined);
+}
+
+function takeParts(db: Database, { name, count }: Upload): Uint8Array[] {
+  const parts = db.prepare<{ data: Uint8Array }>('SELECT data FROM parts WHERE upload = ? ORDER BY number').all(name);
+  if (parts.length !== count) throw new Error('Parts of the change are missing.');
+  db.prepare('DELETE FROM parts WHERE upload = ?').run(name);
+  return parts.map(({ data }) => data);
+}
+
+/** Turns the row `upTo` into a snapshot of itself and all earlier rows. The earlier rows keep only their stamps. */
+function compact(db: Database, upTo: number): void {
+  const rows = db
+    .prepare<{ data: Uint8Array }>('SELECT data FROM updates WHERE id <= ? AND data IS NOT NULL ORDER BY id')
+    .all(upTo);
+  if (rows.length < 2) return;
+  const doc = new Y.Doc();
+  for (const { data } of rows) Y.applyUpdate(doc, data);
+  db.prepare('DELETE FROM updates WHERE id < ?').run(upTo - KEPT_STAMPS);
+  db.prepare('UPDATE updates SET data = NULL WHERE id < ? AND data IS NOT NULL').run(upTo);
+  db.prepare('UPDATE updates SET data = ?, isSnapshot = 1 WHERE id = ?').run(Y.encodeStateAsUpdate(doc), upTo);
+}
+
+export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    whole.set(part, offset);
+    offset += part.length;
+  }
+  return whole;
+}

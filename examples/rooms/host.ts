@@ -1,0 +1,131 @@
+// Hosts one live object for each room, in one of the members, with all the sockets of that room.
+// A lock picks the member, and the other members relay their sockets to it.
+import { timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { FlotillaClient } from 'flotilla';
+import { WebSocket, WebSocketServer } from 'ws';
+import { HostedRoom, type LiveObject, sendOrDrop } from './hosted-room.ts';
+
+const LOCK_TTL_MS = 5_000;
+const PING_EVERY_MS = 5_000;
+const MESSAGE_BYTES_MAX = 64 * 1024;
+
+export type Visitor = { room: string; user: string };
+
+export interface HostOptions {
+  readonly client: FlotillaClient;
+  /** The URL at which the other members reach `upgrade` of this member. */
+  readonly address: string;
+  /** Checks the login and the rights of a page. Returns undefined to refuse the page. */
+  identify(request: IncomingMessage): Visitor | undefined;
+  /** Raises the room's counter, which fences all earlier hosts, and loads the object. */
+  open(room: string): Promise<LiveObject>;
+}
+
+export class Host {
+  readonly #options: HostOptions;
+  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_BYTES_MAX });
+  /** A room resolves to undefined if another member has its lock. */
+  readonly #rooms = new Map<string, Promise<HostedRoom | undefined>>();
+  /** Relays prove themselves with it. They read it from the lock, for which no page has a grant. */
+  readonly #secret = crypto.randomUUID();
+
+  constructor(options: HostOptions) {
+    this.#options = options;
+  }
+
+  /** Handles the event `upgrade` of an HTTP server. */
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    const isRelayed = 'relay-secret' in request.headers;
+    const visitor = isRelayed ? this.#relayedVisitor(request) : this.#options.identify(request);
+    if (visitor === undefined) {
+      stream.on('error', () => stream.destroy()).end('HTTP/1.1 403 Forbidden\r\n\r\n', () => stream.destroy());
+      return;
+    }
+    // The lock is taken only after the handshake, so a failed upgrade leaves no lock behind.
+    this.#server.handleUpgrade(request, stream, head, (socket) => {
+      socket.on('error', () => socket.terminate()).pause();
+      this.#place(socket, visitor, isRelayed).then(
+        () => dropWhenSilent(socket).resume(),
+        (error: Error) => {
+          console.error(`A socket of ${visitor.room} has no host: ${error.message}`);
+          socket.terminate();
+        },
+      );
+    });
+  }
+
+  /** Closes all sockets and releases all locks, so that other members take over at once. */
+  async stop(): Promise<void> {
+    this.#server.close();
+    for (const socket of this.#server.clients) socket.terminate();
+    await Promise.allSettled([...this.#rooms.values()].map(async (room) => (await room)?.end()));
+  }
+
+  #relayedVisitor({ headers }: IncomingMessage): Visitor | undefined {
+    const [given, secret] = [Buffer.from(String(headers['relay-secret'])), Buffer.from(this.#secret)];
+    if (given.length !== secret.length || !timingSafeEqual(given, secret)) return undefined;
+    return JSON.parse(decodeURIComponent(String(headers['relay-visitor']))) as Visitor;
+  }
+
+  async #place(socket: WebSocket, visitor: Visitor, isRelayed: boolean): Promise<void> {
+    const { room, user } = visitor;
+    if (!this.#rooms.has(room)) this.#rooms.set(room, this.#claim(room));
+    const hosted = await this.#rooms.get(room);
+    if (hosted !== undefined) return hosted.connect(socket, user);
+    const [holder] = await this.#options.client.contenders(`host/${room}`);
+    // A socket is relayed only once, so it cannot go round in circles.
+    if (holder === undefined || isRelayed) throw new Error('the host is changing');
+    const { address, secret } = JSON.parse(holder.value) as { address: string; secret: string };
+    await relay(socket, address, {
+      'relay-secret': secret,
+      'relay-visitor': encodeURIComponent(JSON.stringify(visitor)),
+    });
+  }
+
+  async #claim(room: string): Promise<HostedRoom | undefined> {
+    const value = JSON.stringify({ address: this.#options.address, secret: this.#secret });
+    let hosted: HostedRoom | undefined;
+    try {
+      const lock = await this.#options.client.tryLock(`host/${room}`, { value, ttlMs: LOCK_TTL_MS });
+      if (lock === undefined) return undefined;
+      const object = await this.#options.open(room).catch(async (error: unknown) => {
+        await lock.release();
+        throw error;
+      });
+      return (hosted = new HostedRoom(object, lock, () => this.#rooms.delete(room)));
+    } finally {
+      if (hosted === undefined) this.#rooms.delete(room);
+    }
+  }
+}
+
+/** Passes messages both ways. When one socket closes, so does the other. */
+async function relay(near: WebSocket, address: string, headers: Record<string, string>): Promise<void> {
+  if (near.readyState !== WebSocket.OPEN) return;
+  const far = new WebSocket(address, { headers, handshakeTimeout: PING_EVERY_MS });
+  far.on('error', () => far.terminate());
+  for (const [from, to] of [
+    [near, far],
+    [far, near],
+  ] as const) {
+    from.on('message', (data: Buffer, isBinary) => sendOrDrop(to, isBinary ? data : data.toString()));
+    from.on('close', () => to.close());
+  }
+  await once(far, 'open');
+  dropWhenSilent(far);
+}
+
+/** A frozen host, or a page that has lost its network, never closes its socket. */
+function dropWhenSilent(socket: WebSocket): WebSocket {
+  if (socket.readyState !== WebSocket.OPEN) return socket;
+  let hasAnswered = true;
+  const timer = setInterval(() => {
+    if (!hasAnswered) return socket.terminate();
+    hasAnswered = false;
+    socket.ping();
+  }, PING_EVERY_MS);
+  return socket.on('pong', () => (hasAnswered = true)).on('close', () => clearInterval(timer));
+}

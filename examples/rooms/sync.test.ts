@@ -1,0 +1,122 @@
+// The cases of sync.ts and document.ts that a test in a browser cannot bring about at will.
+import { until } from '@flotilla/fleet';
+import type { Tenants } from 'flotilla/client';
+import { defineDatabase, type Database } from 'flotilla/sqlite';
+import { LocalCluster } from 'flotilla/testing';
+import { afterAll, expect, test } from 'vitest';
+import * as Y from 'yjs';
+import * as document from './document.ts';
+import { DocumentSync, type SyncState } from './sync.ts';
+
+const START = { read: undefined, written: undefined };
+const REPLACED = 'The document was restored or removed.';
+
+const commands = {
+  ...document.commands,
+  /** Stands for a restore. */
+  dropRowsAfter: (db: Database, id: number): void => void db.prepare('DELETE FROM updates WHERE id > ?').run(id),
+};
+const cluster = await LocalCluster.start({
+  nodes: 1,
+  machines: { document: defineDatabase({ ...document, commands }) },
+});
+afterAll(() => cluster.stop());
+const documents = cluster.machine('document');
+
+interface Editor {
+  readonly text: Y.Text;
+  readonly ended: Promise<string>;
+  saved(): Promise<unknown>;
+}
+
+async function open(key: string, through: Tenants<typeof document> = documents): Promise<Editor> {
+  let state: SyncState = 'loading';
+  const sync = new DocumentSync(through, key, (newState) => (state = newState));
+  const saved = (): Promise<unknown> => until('all is saved', () => state === 'saved');
+  // It rejects when the cluster stops.
+  const ended = sync.run().catch((error: Error) => error.message);
+  await saved();
+  return { text: sync.doc.getText(), ended, saved };
+}
+
+function updateWith(text: string): Uint8Array {
+  const doc = new Y.Doc();
+  doc.getText().insert(0, text);
+  return Y.encodeStateAsUpdate(doc);
+}
+
+test('compaction shortens the rows, and a page whose row was compacted goes on', async () => {
+  const tenant = documents.of('compacted');
+  const editor = await open('compacted');
+  const read = await tenant.push(START, updateWith('x'));
+  for (let count = 1; count < 500; count++) await tenant.push(START, updateWith('x'));
+  expect(await tenant.after({ read, written: undefined }, 0)).toHaveLength(101);
+  await until('the open page has all rows', () => editor.text.length === 500);
+  expect((await open('compacted')).text.toJSON()).toBe('x'.repeat(500));
+});
+
+test('a row is refused as a mark if its id was used again', async () => {
+  const tenant = documents.of('reused');
+  const lost = await tenant.push(START, updateWith('lost'));
+  await tenant.dropRowsAfter(0);
+  expect(await tenant.push(START, updateWith('new'))).toMatchObject({ id: lost?.id });
+  for (const progress of [
+    { ...START, read: lost },
+    { ...START, written: lost },
+  ]) {
+    expect(await tenant.after(progress, 0)).toBeUndefined();
+    expect(await tenant.push(progress, updateWith('stale'))).toBeUndefined();
+  }
+});
+
+/** A page that starts to follow only after `before` has resolved for its arguments. */
+function delayed(
+  before: (progress: document.Progress, offset: number) => Promise<unknown> | false,
+): Tenants<typeof document> {
+  async function* follow(key: string, options: { query: 'after'; args: [document.Progress, number] }): AsyncGenerator {
+    await before(...options.args);
+    yield* documents.follow(key, options);
+  }
+  return { of: documents.of.bind(documents), follow } as unknown as Tenants<typeof document>;
+}
+
+test('a page starts again if a restore takes its write before it has read that write', async () => {
+  const editor = await open(
+    'unread',
+    delayed(({ read, written }) => (written ?? read) !== undefined && documents.of('unread').dropRowsAfter(0)),
+  );
+  editor.text.insert(0, 'lost');
+  expect(await editor.ended).toBe(REPLACED);
+});
+
+test('a page reads a row anew that becomes a snapshot while it is half read', async () => {
+  const writer = await open('half');
+  const add = (text: string): Promise<unknown> => (writer.text.insert(0, text), writer.saved());
+  await add('a'.repeat(100));
+  await add('b'.repeat(1_000_000));
+  let compaction: Promise<unknown> | undefined;
+  const reader = await open(
+    'half',
+    delayed((_, offset) => offset > 0 && (compaction ??= add('c'.repeat(200_000)))),
+  );
+  expect(compaction).toBeDefined();
+  expect(reader.text.toJSON() === writer.text.toJSON()).toBe(true);
+});
+
+test('a change above 8 MiB ends the page with a message, and leaves the document as it was', async () => {
+  const editor = await open('large');
+  editor.text.insert(0, 'kept');
+  await editor.saved();
+  editor.text.insert(0, 'x'.repeat(8 * 1024 * 1024));
+  expect(await editor.ended).toBe('Your last change was not saved. The change is too large.');
+  expect((await open('large')).text.toJSON()).toBe('kept');
+});
+
+test('the commands refuse what no page could read', async () => {
+  const tenant = documents.of('refused');
+  await expect(tenant.push(START, Uint8Array.of(9, 9, 9))).rejects.toThrow();
+  await expect(tenant.push(START, 'text' as never)).rejects.toThrow('Send up to');
+  await expect(tenant.push(START, updateWith('x'), { name: 'none', count: 1 })).rejects.toThrow('missing');
+  await expect(tenant.stage('name', 63, Uint8Array.of(1))).rejects.toThrow('too large');
+  expect(await tenant.after(START, 0)).toEqual([]);
+});

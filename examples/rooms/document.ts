@@ -6,6 +6,8 @@ import * as Y from 'yjs';
 export const PART_BYTES = 128 * 1024;
 /** So an update has at most 8 MiB. */
 export const PARTS_MAX = 64;
+/** Large updates may use only half of the tenant, so that a refused paste leaves space for later edits. */
+const STAGING_BYTES_MAX = 16 * 1024 * 1024;
 /** The result of a query may have 2 MiB. */
 const RESULT_BYTES = 512 * 1024;
 const UPLOAD_MS = 3_600_000;
@@ -37,6 +39,7 @@ export const commands = {
     if (typeof upload !== 'string' || upload.length > 36) throw new Error('An upload has a name of up to 36 letters.');
     if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1) throw new Error('The change is too large.');
     db.prepare('DELETE FROM parts WHERE expiresAt < ?').run(db.now);
+    if (storedBytes(db) + part.length > STAGING_BYTES_MAX) throw new Error('The document has no space for it.');
     db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
   },
 
@@ -86,6 +89,12 @@ function checkPart(part: Uint8Array): void {
 function hasRowsOf(db: Database, { read, written }: Progress): boolean {
   const row = db.prepare('SELECT 1 FROM updates WHERE id = ? AND stamp = ?');
   return [read, written].every((mark) => mark === undefined || row.get(mark.id, mark.stamp) !== undefined);
+}
+
+function storedBytes(db: Database): number {
+  const bytesIn = (table: 'updates' | 'parts'): number =>
+    Number(db.prepare(`SELECT total(length(data)) AS bytes FROM ${table} WHERE data IS NOT NULL`).get()?.['bytes']);
+  return bytesIn('updates') + bytesIn('parts');
 }
 
 function takeParts(db: Database, { name, count }: Upload): Uint8Array[] {

@@ -112,6 +112,19 @@ test('a change above 8 MiB ends the page with a message, and leaves the document
   expect((await open('large')).text.toJSON()).toBe('kept');
 });
 
+test('a paste that would fill the document is refused, and later edits are saved', async () => {
+  const editor = await open('full');
+  for (let pastes = 0; pastes < 3; pastes++) {
+    await editor.saved();
+    editor.text.insert(0, 'x'.repeat(6_000_000));
+  }
+  expect(await editor.ended).toBe('Your last change was not saved. The document has no space for it.');
+  const next = await open('full');
+  next.text.insert(0, 'later');
+  await next.saved();
+  expect((await open('full')).text.length).toBe(12_000_005);
+});
+
 test('the commands refuse what no page could read', async () => {
   const tenant = documents.of('refused');
   await expect(tenant.push(START, Uint8Array.of(9, 9, 9))).rejects.toThrow();

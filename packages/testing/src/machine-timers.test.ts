@@ -260,13 +260,14 @@ function withClocks(
     one: Instance<typeof alarm>,
     runtime: Runtime,
     stepClock: (ms: number) => void,
-    slowDownPeers: (count: number) => void,
+    slowDownPeer: () => void,
+    stepOtherPeer: (ms: number) => void,
   ) => Promise<void>,
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const network = new MemoryNetwork({ runtime });
-  const seeds = ['mem://n1', 'mem://n2', 'mem://n3', 'mem://n4', 'mem://n5'].slice(0, size);
+  const seeds = ['mem://n1', 'mem://n2', 'mem://n3'].slice(0, size);
   const start = async (address: string) => {
     const own = world.createRuntime();
     const { node } = await startKvNode({
@@ -287,11 +288,15 @@ function withClocks(
       runtime,
     });
     const leader = members.find(({ node }) => node.groupStatus(1).role === 'leader')!;
-    const slowDownPeers = (count: number): void => {
-      for (const { name } of members.filter((each) => each !== leader).slice(0, count))
-        network.setLatency(300, name, leader.name);
-    };
-    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms), slowDownPeers);
+    const [slow, other] = members.filter((each) => each !== leader);
+    const slowDownPeer = (): void => network.setLatency(300, slow!.name, leader.name);
+    await steps(
+      client.machine<typeof alarm>().of('a'),
+      runtime,
+      (ms) => leader.own.stepWallClock(ms),
+      slowDownPeer,
+      (ms) => other!.own.stepWallClock(ms),
+    );
   };
   return world.settle(run());
 }
@@ -314,15 +319,13 @@ test.each([3_600_000, -3_600_000])(
     }),
 );
 
-test.for([
-  { size: 3, slow: 1 },
-  { size: 5, slow: 3 },
-])(
-  'a leader whose clock jumps keeps the right time, although $slow of $size voters answer too late',
-  ({ size, slow }) =>
-    withClocks(size, async (one, runtime, stepClock, slowDownPeers) => {
+test.each([0, -20_000])(
+  'a leader whose clock jumps keeps the right time, although one voter answers too late, and the other is %i ms off',
+  (offMs) =>
+    withClocks(3, async (one, runtime, stepClock, slowDownPeer, stepOtherPeer) => {
       await one.pad(1);
-      slowDownPeers(slow);
+      stepOtherPeer(offMs);
+      slowDownPeer();
       stepClock(1_500_000);
       expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
     }),

@@ -34,7 +34,7 @@ interface KeptResult {
   readonly reply: Uint8Array;
   /** A delta from it would tell any other holder of a token about a result that was not meant for that holder. */
   readonly callers: Set<string>;
-  bytes: number;
+  readonly bytes: number;
 }
 
 /** Keeps the results that followers have got, so that each gets only what differs from its last one. */
@@ -69,15 +69,12 @@ export class FollowedResults {
 
   #keep(key: string, reply: Uint8Array, caller: string): void {
     const known = this.#kept.get(key) ?? this.#superseded.get(key);
-    // The size of an entry must not change while it is cached.
-    this.#kept.delete(key);
-    this.#superseded.delete(key);
     // A caller can make a result with the digest of another.
     const isEqual = known !== undefined && equals(known.reply, reply);
     const result = isEqual ? known : { reply, callers: new Set<string>(), bytes: ENTRY_BYTES + reply.length };
-    if (!result.callers.has(caller)) result.bytes += CALLER_BYTES + caller.length;
+    const bytes = result.bytes + (result.callers.has(caller) ? 0 : CALLER_BYTES + caller.length);
     result.callers.add(caller);
-    this.#kept.set(key, result);
+    this.#kept.set(key, { ...result, bytes });
   }
 
   #supersede(key: string): KeptResult | undefined {

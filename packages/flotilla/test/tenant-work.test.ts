@@ -1,6 +1,8 @@
 // The timers, effects and messages of tenants, in virtual time.
+import { qualifiedKey } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { factsOfTenant } from '@flotilla/tenants/internal';
 import { expect, expectTypeOf, test } from 'vitest';
 import { defineMachine, type Failure } from '../src/index.js';
 import { type Database, defineDatabase, sqliteInMemory } from '../src/sqlite.js';
@@ -272,6 +274,22 @@ test('timers and messages wait while their tenant is full, cannot be migrated, o
     await deploy({});
     await wait(30_000);
     expect(await teams.of('odd').texts()).toEqual(['row', 'row', 'timer']);
+  }));
+
+test('a timer migrates its tenant in an entry of its own, which stays if the timer does not fit', () =>
+  withCluster(async (cluster, wait) => {
+    const teams = cluster.machine('team');
+    await teams.of('a').later(60_000, FILL, FILL);
+    const changed = defineDatabase({
+      ...code,
+      tenantBytesMax: 262_144,
+      migrations: [...code.migrations, 'CREATE TABLE added (id)'],
+    });
+    for (const name of cluster.names) await cluster.restart(name, { machines: { echo, team: changed } });
+    const facts = () => factsOfTenant(cluster.client, qualifiedKey('team', 'a'));
+    expect(await facts()).toMatchObject({ migrations: 1 });
+    await wait(90_000);
+    expect([await facts(), await teams.show('a')]).toMatchObject([{ migrations: 2 }, { timerCount: 1 }]);
   }));
 
 test('an operator drops a timer that never fits, and the later ones run', () =>

@@ -23,5 +23,6 @@ async function work({ kind, from, to, callers, ms }, env, argumentOf) {
 }
 
 export const workerWith = (argumentOf) => ({
-  fetch: async (request, env) => Response.json(request.method === 'POST' ? await work(await request.json(), env, argumentOf) : 0),
+  fetch: async (request, env) =>
+    Response.json(request.method === 'POST' ? await work(await request.json(), env, argumentOf) : 0),
 });

@@ -17,4 +17,6 @@ export class Tenant extends DurableObject {
   }
 }
 
-export default workerWith((kind, env) => (kind === 'command' ? new Uint8Array(env.SETTINGS.valueBytes).fill(1) : undefined));
+export default workerWith((kind, env) =>
+  kind === 'command' ? new Uint8Array(env.SETTINGS.valueBytes).fill(1) : undefined,
+);

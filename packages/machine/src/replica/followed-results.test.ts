@@ -20,6 +20,15 @@ test('followers with equal results get differences, though these results togethe
   expect(new Set(all.map((send) => send('second', '2', '1')))).toEqual(new Set(['delta']));
 });
 
+test('a slow follower gets a difference, however many results a quick follower has left behind', () => {
+  const results = new FollowedResults();
+  const [quick, slow] = [follower(results, 'quick'), follower(results, 'slow')];
+  slow('text 0', '0');
+  quick('text 0', '0');
+  for (let at = 1; at <= 120; at++) quick(`text ${at}`, `${at}`, `${at - 1}`);
+  expect(slow('text 120', '120', '0')).toBe('delta');
+});
+
 test('a follower gets no difference from the result of another, even if their digests are equal', () => {
   const results = new FollowedResults();
   const [owner, stranger] = [follower(results, 'owner'), follower(results, 'stranger')];

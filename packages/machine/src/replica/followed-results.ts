@@ -6,12 +6,12 @@ import type { InstanceAddress } from '../instance/instance-address.js';
 
 /** The results that a member keeps, for all instances. A follower whose last one has left gets the next one whole. */
 const KEPT_BYTES_MAX = 16 * 1_048_576;
-/** Results that some follower has left behind. Kept apart, those of busy instances do not push out the others. */
+/** Results that all their callers have left behind. Kept apart, those of busy instances do not push out the others. */
 const SUPERSEDED_BYTES_MAX = 4 * 1_048_576;
 /** What a kept result takes beside its bytes and its key, roughly. */
 const ENTRY_BYTES = 400;
 /** What each of its callers takes beside the name, roughly. */
-const CALLER_BYTES = 50;
+const CALLER_BYTES = 100;
 /** A shorter result is sent whole. */
 const DELTA_FROM_BYTES = 64;
 /** Stands for the callers of a query that has not looked at its caller. */
@@ -34,6 +34,8 @@ interface KeptResult {
   readonly reply: Uint8Array;
   /** A delta from it would tell any other holder of a token about a result that was not meant for that holder. */
   readonly callers: Set<string>;
+  /** The callers that have not asked for a later result yet. */
+  readonly remaining: Set<string>;
   readonly bytes: number;
 }
 
@@ -50,7 +52,8 @@ export class FollowedResults {
     const seen = `${stamp} ${digest}`;
     const query = JSON.stringify([stored, batch.calls[0]?.name]);
     const caller = isForAll ? ANYBODY : JSON.stringify([batch.caller]);
-    const kept = last !== digest && batch.seen?.endsWith(TAKES_DELTAS) ? this.#supersede(query + last) : undefined;
+    const kept =
+      last !== digest && batch.seen?.endsWith(TAKES_DELTAS) ? this.#supersede(query + last, caller) : undefined;
     const earlier = kept?.callers.has(caller) === true ? kept.reply : undefined;
     if (reply.length >= DELTA_FROM_BYTES) this.#keep(query + digest, reply, caller);
     if (last === digest) return encodeReply({ kind: 'change', seen, outcome: NO_OUTCOME });
@@ -71,15 +74,20 @@ export class FollowedResults {
     const known = this.#kept.get(key) ?? this.#superseded.get(key);
     // A caller can make a result with the digest of another.
     const isEqual = known !== undefined && equals(known.reply, reply);
-    const result = isEqual ? known : { reply, callers: new Set<string>(), bytes: ENTRY_BYTES + reply.length };
+    const result = isEqual
+      ? known
+      : { reply, callers: new Set<string>(), remaining: new Set<string>(), bytes: ENTRY_BYTES + reply.length };
     const bytes = result.bytes + (result.callers.has(caller) ? 0 : CALLER_BYTES + caller.length);
     result.callers.add(caller);
+    result.remaining.add(caller);
     this.#kept.set(key, { ...result, bytes });
   }
 
-  #supersede(key: string): KeptResult | undefined {
+  #supersede(key: string, caller: string): KeptResult | undefined {
     const result = this.#kept.get(key);
     if (result === undefined) return this.#superseded.get(key);
+    result.remaining.delete(caller);
+    if (result.remaining.size > 0) return result;
     this.#kept.delete(key);
     this.#superseded.set(key, result);
     return result;

@@ -54,6 +54,17 @@ test('rows take the direct way, also beyond the first buffer', () => {
   expect(decodePlain(bytes!, () => [NOT_PLAIN, new Uint8Array(0)])).toEqual(list);
 });
 
+test('a list of short floats and large bytes are left to the general code, but rows with a few of those are not', () => {
+  const ways = (value: unknown) => [
+    encodePlain(value, encodeChecked) !== undefined,
+    decodePlain(encodeChecked(value), decodeFirstValue) !== NOT_PLAIN,
+  ];
+  const halves = Array.from({ length: 100 }, (_, at) => at + 0.5);
+  expect(ways(halves)).toEqual([false, false]);
+  expect(ways(new Uint8Array(100_000))).toEqual([false, true]);
+  expect(ways(halves.map((price) => ({ id: 1, name: 'a', price, note: undefined })))).toEqual([true, true]);
+});
+
 test('any value gets the same bytes as from cborg, and is read in the same way', () => {
   const property = fc.property(fc.oneof(values, rows), (value) => {
     const bytes = encodeValue(value);

@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/errors';
 import type { TenantQueue } from '@flotilla/machine/internal';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
@@ -73,6 +74,12 @@ test('a failed entry fails all its senders, which then go one by one', async () 
     ['fulfilled', 'rejected'],
   ]);
   expect(entries).toEqual(['ax', 'a', 'x']);
+});
+
+test.for(['NotLeader', 'ProposalOutcomeUnknown'] as const)('senders still share an entry after %s', async (code) => {
+  const { deliver, entries } = tenantThat(() => Promise.reject(new FlotillaError(code, '', {} as never)));
+  for (let attempt = 0; attempt < 2; attempt++) await Promise.allSettled([deliver('a'), deliver('b')]);
+  expect(entries).toEqual(['ab', 'ab']);
 });
 
 test('an election during the check of one sender has the others checked again', async () => {

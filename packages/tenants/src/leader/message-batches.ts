@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import type { TenantQueue } from '@flotilla/machine/internal';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
@@ -65,9 +66,10 @@ export class MessageBatches {
         if (isCut) return void waiting.unshift(...batch.slice(at + 1));
       }
     } catch (error) {
+      const isElection = isFlotillaError(error, 'NotLeader') || isFlotillaError(error, 'ProposalOutcomeUnknown');
       // The entry may have applied. So no message may run again before its sender has looked for its receipt.
       for (const { messages, fail } of batch) {
-        if (batch.length > 1) this.#failedIds.set(messages[0]?.item.id ?? '', true);
+        if (batch.length > 1 && !isElection) this.#failedIds.set(messages[0]?.item.id ?? '', true);
         fail(error);
       }
     }

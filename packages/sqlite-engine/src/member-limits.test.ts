@@ -11,6 +11,9 @@ test.for([
   expect(threadCountsFor(mib && mib * 1_048_576, cores)).toEqual({ usual, most });
 });
 
-test('each GiB of memory lets more tenants stay open, up to 8 GiB', () => {
-  expect([undefined, 2 ** 29, 3 * 2 ** 30, 2 ** 36].map(openScaleFor)).toEqual([1, 1, 3, 8]);
+test('each GiB of memory lets more tenants stay open, up to 8 GiB, unless a container may have less', () => {
+  expect([undefined, 2 ** 29, 3 * 2 ** 30, 2 ** 36].map((totalBytes) => openScaleFor({ totalBytes }))).toEqual([
+    1, 1, 3, 8,
+  ]);
+  expect(openScaleFor({ totalBytes: 2 ** 36, mayHideLimit: true })).toBe(1);
 });

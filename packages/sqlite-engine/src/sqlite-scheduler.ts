@@ -63,7 +63,7 @@ export class SqliteScheduler implements TenantRunner {
   #timer: Timer | undefined;
 
   constructor({ runtime, functions, threadSource, release, ...given }: RunnerSettings) {
-    this.#openScale = openScaleFor(runtime.memory?.()?.totalBytes);
+    this.#openScale = openScaleFor(runtime.memory?.());
     const settings = { ...given, openScale: this.#openScale };
     this.#runtime = runtime;
     this.#eventLoop = new TimeSlices(runtime);

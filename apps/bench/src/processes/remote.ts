@@ -37,8 +37,12 @@ export class Remote<T extends Methods<T>> {
     });
   }
 
-  static start<T extends Methods<T>>([path, ...rest]: readonly string[], runtime: RuntimeName = 'node'): Remote<T> {
-    const { command, args } = commandLine(runtime, undefined, path);
+  static start<T extends Methods<T>>(
+    [path, ...rest]: readonly string[],
+    runtime: RuntimeName = 'node',
+    flags?: readonly string[],
+  ): Remote<T> {
+    const { command, args } = commandLine(runtime, flags, path);
     return new Remote(new Subprocess(command, [...args, ...rest], { ipc: true }));
   }
 

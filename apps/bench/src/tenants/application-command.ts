@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts, type RuntimeName, temporaryFolder } from '@flotilla/fleet';
+import { freePorts, repository, type RuntimeName, serverPermissions, temporaryFolder } from '@flotilla/fleet';
 import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
@@ -18,8 +18,8 @@ Each number of tenants has the size at the same place of --kib. It needs 4 GiB o
 };
 
 const PROGRAM = fileURLToPath(new URL('./tenants/team-member.js', import.meta.url));
-/** These rounds do not count. V8 compiles the code of a member during its first thousands of calls. */
-const WARM_ROUNDS = 2;
+/** These rounds do not count. V8 compiles the code of a member during its first 20,000 calls or so. */
+const WARM_ROUNDS = 6;
 
 interface Members extends AsyncDisposable {
   readonly all: readonly Remote<TeamProcess>[];
@@ -75,7 +75,9 @@ async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]>
 
 async function membersOn(runtime: RuntimeName, folder: string): Promise<Members> {
   const seeds = (await freePorts(3)).map((port) => `ws://127.0.0.1:${port}`);
-  const all = seeds.map(() => Remote.start<TeamProcess>([PROGRAM], runtime));
+  const flags =
+    runtime === 'deno' ? serverPermissions({ net: ['127.0.0.1'], read: [folder, repository], write: [folder] }) : [];
+  const all = seeds.map(() => Remote.start<TeamProcess>([PROGRAM], runtime, flags));
   await Promise.all(
     all.map((member, at) =>
       member.call('start', { listen: seeds[at] as string, seeds, folder: join(folder, `${runtime}-${at}`) }),

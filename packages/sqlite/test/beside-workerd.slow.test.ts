@@ -36,7 +36,16 @@ test('db.sql of a tenant gives the same results as ctx.storage.sql of a Durable 
   const { text } = await server.until('workerd answers', () => getIfUp(`http://${address}/`));
   await using member = await replicateSqlite({
     migrations: [SCHEMA],
-    commands: { use: (db) => JSON.stringify(useCursors(db.sql)), count: (db) => db.sql.exec('SELECT 1').rowsRead },
+    commands: {
+      use: (db) => JSON.stringify(useCursors(db.sql)),
+      count: (db) => db.sql.exec('SELECT 1').rowsRead,
+      readDate: (db) => db.sql.exec('SELECT ? AS at', new Date() as never).one(),
+      readAfterDrop(db) {
+        const cursor = db.sql.exec('SELECT * FROM artists');
+        db.sql.exec('ALTER TABLE artists DROP COLUMN name');
+        return cursor.toArray();
+      },
+    },
     queries: { size: (db) => db.sql.databaseSize },
     numGroups: 1,
     folder: join(folder.path, 'member'),
@@ -45,5 +54,6 @@ test('db.sql of a tenant gives the same results as ctx.storage.sql of a Durable 
   expect(text, server.output).toMatch(/^\{/);
   expect(JSON.parse(await member.of('a').use())).toEqual(JSON.parse(text));
   expect(await member.of('a').size()).toBeGreaterThan(100_000);
-  await expect(member.of('a').count()).rejects.toMatchObject({ code: 'InvalidArgument' });
+  for (const refused of ['count', 'readDate', 'readAfterDrop'] as const)
+    await expect(member.of('a')[refused]()).rejects.toMatchObject({ code: 'InvalidArgument' });
 });

@@ -35,6 +35,10 @@ export function useCursors(sql: Database['sql']): Record<string, unknown> {
       .exec('CREATE TABLE log (id); CREATE TRIGGER t AFTER DELETE ON log BEGIN SELECT 1; SELECT 2; END; SELECT 7 AS n')
       .one(),
     earlyParameter: throws(() => sql.exec('SELECT ?; SELECT 1', 1)),
+    wrongCount: [throws(() => sql.exec('SELECT ?, ?', 1)), throws(() => sql.exec('SELECT ?', 1, 2))],
+    missingValue: sql.exec('SELECT ? AS a, ? AS b', undefined as never, 2).one(),
+    named: sql.exec('SELECT $1 AS a, ? AS b, :c AS c, $1 AS d, ?2 AS e', 'x', 'y', 'z').one(),
+    namedWrite: sql.exec('UPDATE artists SET name = :name WHERE id = $1 RETURNING name', 'Al', 1).one(),
     rowsWritten: [
       sql.exec("UPDATE artists SET name = 'x' WHERE id > 2").rowsWritten,
       all().rowsWritten,

@@ -1,5 +1,6 @@
 // `db.sql`, after the documentation of the SQL API of Durable Objects.
 import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { Compiled } from '../connection/plain-connection.js';
 import type { Database, RawRows, SqlCursor, SqlParameters, SqlValue } from '../database-api.js';
 import { type Bindings, bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
@@ -27,12 +28,34 @@ export class DurableObjectSql implements Sql {
     if (earlier.some((sql) => parameterNamesOf(sql).length > 0))
       throw invalidArgument('parameters', 'only the last statement of db.sql.exec may have parameters');
     for (const sql of earlier) run.runPlain(sql);
-    return new Cursor(run, last, bindingsOf(parameters));
+    return new Cursor(run, last, byPosition(run.compile(last), bindingsOf(parameters)));
   };
 
   get databaseSize(): number {
     return (this.#run.execute(SIZE, 'get', NO_BINDINGS, AS_ARRAYS).rows[0] as [number])[0];
   }
+}
+
+const parameterNames = new WeakMap<Compiled, readonly (string | undefined)[]>();
+
+/** Each parameter needs a value, also one with a name, and `undefined` is NULL. `node:sqlite` has other rules. */
+function byPosition(compiled: Compiled, given: Bindings): Bindings {
+  if (given.named !== undefined) return given;
+  const names = parameterNames.get(compiled) ?? parameterNamesOf(compiled.sql);
+  parameterNames.set(compiled, names);
+  if (given.values.length !== names.length)
+    throw invalidArgument(
+      'parameters',
+      `${shown(compiled.sql)} needs ${names.length} values, and got ${given.values.length}`,
+    );
+  const values: SqlValue[] = [];
+  let named: Map<string, SqlValue> | undefined;
+  for (const [at, value = null] of given.values.entries()) {
+    const name = names[at];
+    if (name === undefined || name.startsWith('?')) values.push(value);
+    else (named ??= new Map()).set(name, value);
+  }
+  return { named, values };
 }
 
 /** The statement runs to its end at once, since only its reader says whether it wants arrays or objects. */
@@ -91,6 +114,11 @@ class Cursor<Row> implements SqlCursor<Row> {
   }
 
   #objectOf(values: readonly SqlValue[]): Row {
+    if (values.length !== this.columnNames.length)
+      throw invalidArgument(
+        'sql',
+        `the columns of ${shown(this.#sql)} have changed. Read its cursor before you alter the table`,
+      );
     return Object.fromEntries(this.columnNames.map((name, at) => [name, values[at]])) as Row;
   }
 }

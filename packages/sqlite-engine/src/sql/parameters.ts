@@ -1,4 +1,4 @@
-import { isArrayBuffer, isBytes } from '@flotilla/errors/internal';
+import { invalidArgument, isArrayBuffer, isBytes } from '@flotilla/errors/internal';
 import type { SqlParameters, SqlValue } from '../database-api.js';
 
 /** The parameters of one run of a statement. */
@@ -39,8 +39,12 @@ export function bindingsOf(parameters: SqlParameters): Bindings {
   return { named: new Map(named), values: parameters.slice(1).map(valueOf) };
 }
 
-/** The arguments for a statement of `node:sqlite`. */
+/** The arguments for a statement of `node:sqlite`. @throws {FlotillaError} InvalidArgument */
 export function argumentsOf({ named, values }: Bindings): SqlValue[] {
+  // `node:sqlite` would take a Date or an array in the first place for an empty list of names, and bind NULL.
+  const [first] = values;
+  if (typeof first === 'object' && first !== null && !isBytes(first))
+    throw invalidArgument('parameters', 'a parameter must be null, a number, a bigint, a string or bytes');
   return (named === undefined ? values : [Object.fromEntries(named), ...values]) as SqlValue[];
 }
 

@@ -9,7 +9,7 @@ export const PARTS_MAX = 64;
 /** Large updates may use only half of the tenant, so that a refused paste leaves space for later edits. */
 const STAGING_BYTES_MAX = 16 * 1024 * 1024;
 /** The result of a query may have 2 MiB. */
-const RESULT_BYTES = 512 * 1024;
+export const RESULT_BYTES = 512 * 1024;
 const UPLOAD_MS = 3_600_000;
 const COMPACT_EVERY = 500;
 /** Compaction leaves the newest rows alone, so that open pages need not read the snapshot. */
@@ -39,7 +39,9 @@ export const commands = {
     if (typeof upload !== 'string' || upload.length > 36) throw new Error('An upload has a name of up to 36 letters.');
     if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1) throw new Error('The change is too large.');
     db.prepare('DELETE FROM parts WHERE expiresAt < ?').run(db.now);
-    if (storedBytes(db) + part.length > STAGING_BYTES_MAX) throw new Error('The document has no space for it.');
+    const fits = (): boolean => storedBytes(db) + part.length <= STAGING_BYTES_MAX;
+    if (!fits()) compact(db, Number(db.prepare('SELECT max(id) AS id FROM updates').get()?.['id']));
+    if (!fits()) throw new Error('The document has no space for it.');
     db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
   },
 

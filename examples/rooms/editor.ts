@@ -7,13 +7,12 @@ const COLUMNS_MAX = 1_000;
 
 /** Shows `text` in `area`, in place of the text that was bound before. `onCursor` gets the user's cursor as JSON. */
 export function bindText(area: HTMLTextAreaElement, text: Y.Text, onCursor: (cursor: string) => void): void {
-  area.value = text.toJSON();
+  area.value = asShown(text.toJSON());
   text.observe(({ delta, transaction }) => {
     if (transaction.local) return;
     let index = 0;
     for (const { retain = 0, delete: deleted = 0, insert } of delta) {
-      // A textarea would drop the \r of \r\n, and all later indexes would be off.
-      const inserted = typeof insert === 'string' ? insert.replaceAll('\r', ' ') : '';
+      const inserted = typeof insert === 'string' ? asShown(insert) : '';
       if (retain === 0) area.setRangeText(inserted, index, index + deleted, 'preserve');
       index += retain + inserted.length;
     }
@@ -24,7 +23,7 @@ export function bindText(area: HTMLTextAreaElement, text: Y.Text, onCursor: (cur
     onCursor(JSON.stringify(Y.createRelativePositionFromTypeIndex(text, area.selectionEnd, -1)));
   area.onselectionchange = moved;
   area.oninput = () => {
-    const [before, after] = [text.toJSON(), area.value];
+    const [before, after] = [asShown(text.toJSON()), area.value];
     const [head, tail] = sharedEnds(before, after, after.length - area.selectionEnd);
     text.doc?.transact(() => {
       text.delete(head, before.length - tail - head);
@@ -32,6 +31,11 @@ export function bindText(area: HTMLTextAreaElement, text: Y.Text, onCursor: (cur
     });
     moved();
   };
+}
+
+/** A textarea would drop the \r of \r\n, and all later indexes would be off. */
+function asShown(text: string): string {
+  return text.replaceAll('\r', ' ');
 }
 
 /** The lengths of the common beginning and the common end of two texts. Neither ends within an emoji. */

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { findChromium, until } from '@flotilla/fleet';
 import type { Page } from 'playwright';
 import { describe, expect, test } from 'vitest';
+import * as Y from 'yjs';
+import type * as Document from './document.ts';
 import { expectList, expectText, PATIENCE, post, saved, startRooms, write } from './test/rooms.ts';
 
 const MIB = 1024 * 1024;
@@ -98,6 +100,22 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     for (const page of [ada, bob, late]) await page.close();
     await until('the last socket has released the lock', async () => (await rooms.host()) === undefined);
     await expectList([await rooms.open('next', 2)], 'notes', notes);
+  });
+
+  test('the edit of another user leaves a word of an input method, and imported carriage returns, as they are', async () => {
+    const rooms = await start();
+    const imported = new Y.Doc();
+    imported.getText().insert(0, 'one\r\ntwo');
+    const documents = rooms.client.machine<typeof Document>('document');
+    await documents.of('lobby').push({ read: undefined, written: undefined }, Y.encodeStateAsUpdate(imported));
+    const [ada, bob] = [await rooms.open('ada', 0), await rooms.open('bob', 1)];
+    await write(ada, '!');
+    const input = await ada.context().newCDPSession(ada);
+    await input.send('Input.imeSetComposition', { text: 'ni', selectionStart: 2, selectionEnd: 2 });
+    await write(bob, 'B', 'Home');
+    await expectText([await rooms.open('late', 2)], 'Bone \ntwo!ni');
+    await input.send('Input.insertText', { text: '你好' });
+    await expectText([ada, bob], 'Bone \ntwo!你好');
   });
 
   test('a paste of 3 MiB reaches an open page and a late page, also as a snapshot, and blocks no later edit', async () => {

@@ -23,10 +23,12 @@ async function startHost(
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const address = `ws://127.0.0.1:${port}`;
-  const identify: HostOptions['identify'] = ({ url = '/' }) =>
-    url === '/' ? undefined : { room: url.slice(1), user: 'ada' };
+  const identify: HostOptions['identify'] = async ({ url = '/' }) => {
+    if (url === '/expired') throw new Error('the login has expired');
+    return url === '/' ? undefined : { room: url.slice(1), user: 'ada' };
+  };
   const host = new Host({ client, address, identify, open });
-  server.on('upgrade', (request, stream, head) => host.upgrade(request, stream, head));
+  server.on('upgrade', (request, stream, head) => void host.upgrade(request, stream, head));
   onTestFinished(() => host.stop().then(() => void server.close()));
   return { host, address, port };
 }
@@ -100,6 +102,25 @@ test.for([
   expect((await sender.closed)[0]).toBe(code);
   other.socket.send(note('fine'));
   await until('the note is on the wall', () => other.heard.length === 2);
+});
+
+test('a login check that throws refuses only its socket', async () => {
+  const { address } = await startHost();
+  await expect(once(new WebSocket(`${address}/expired`), 'open')).rejects.toThrow('403');
+  expect((await visit(`${address}/later`)).heard).toHaveLength(1);
+});
+
+test('an object whose leave throws ends only its room', async () => {
+  const { address } = await startHost(async (room) => ({
+    ...(await openWall(walls, room)),
+    leave() {
+      throw new Error('a mistake');
+    },
+  }));
+  const [leaving, other] = [await visit(`${address}/left`), await visit(`${address}/left`)];
+  leaving.socket.close();
+  await other.closed;
+  await until('the lock is free', () => isFree('left'));
 });
 
 test('a member relays to the host, and takes over when the host stops', async () => {

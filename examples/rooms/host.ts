@@ -18,8 +18,8 @@ export interface HostOptions {
   readonly client: FlotillaClient;
   /** The URL at which the other members reach `upgrade` of this member. */
   readonly address: string;
-  /** Checks the login and the rights of a page. Returns undefined to refuse the page. */
-  identify(request: IncomingMessage): Visitor | undefined;
+  /** Checks the login and the rights of a page. The page is refused if this returns undefined, or throws. */
+  identify(request: IncomingMessage): Visitor | undefined | Promise<Visitor | undefined>;
   /** Raises the room's counter, which fences all earlier hosts, and loads the object. */
   open(room: string): Promise<LiveObject>;
 }
@@ -36,12 +36,18 @@ export class Host {
     this.#options = options;
   }
 
-  /** Handles the event `upgrade` of an HTTP server. */
-  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+  /** Handles the event `upgrade` of an HTTP server. Never rejects. */
+  async upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): Promise<void> {
+    stream.on('error', () => stream.destroy());
     const isRelayed = 'relay-secret' in request.headers;
-    const visitor = isRelayed ? this.#relayedVisitor(request) : this.#options.identify(request);
+    let visitor: Visitor | undefined;
+    try {
+      visitor = isRelayed ? this.#relayedVisitor(request) : await this.#options.identify(request);
+    } catch (error) {
+      console.error(`A socket was refused: ${String(error)}`);
+    }
     if (visitor === undefined) {
-      stream.on('error', () => stream.destroy()).end('HTTP/1.1 403 Forbidden\r\n\r\n', () => stream.destroy());
+      stream.end('HTTP/1.1 403 Forbidden\r\n\r\n', () => stream.destroy());
       return;
     }
     // The lock is taken only after the handshake, so a failed upgrade leaves no lock behind.

@@ -47,6 +47,7 @@ export class HostedRoom {
     let [waitingBytes, unsavedMessages] = [0, 0];
     const send = (message: Message): void => {
       const bytes = Buffer.byteLength(message);
+      if (bytes > WAITING_BYTES_MAX) console.error(`${this.#lock.name} cannot send ${bytes} bytes in one message.`);
       if ((waitingBytes += bytes) > WAITING_BYTES_MAX) return socket.terminate();
       this.#afterSave(() => {
         waitingBytes -= bytes;
@@ -66,7 +67,11 @@ export class HostedRoom {
     });
     socket.on('close', () => {
       this.#sockets.delete(socket);
-      this.#object.leave(peer);
+      try {
+        this.#object.leave(peer);
+      } catch (error) {
+        void this.#giveUp(error);
+      }
       this.#endIfEmpty();
     });
     this.#object.join(peer);
@@ -98,9 +103,13 @@ export class HostedRoom {
       this.#lock.signal.throwIfAborted();
       for (const step of steps) step();
     } catch (error) {
-      console.error(`Giving up ${this.#lock.name}: ${(error as Error).message}`);
-      await this.end();
+      await this.#giveUp(error);
     }
+  }
+
+  #giveUp(error: unknown): Promise<void> {
+    console.error(`Giving up ${this.#lock.name}: ${String(error)}`);
+    return this.end();
   }
 }
 

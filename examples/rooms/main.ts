@@ -43,9 +43,15 @@ async function showDocument({ room, user, servers }: Login): Promise<never> {
   area.onscroll = () => (find('#cursors').style.translate = `${-area.scrollLeft}px ${-area.scrollTop}px`);
   addEventListener('beforeunload', (event) => find('#state').textContent === STATES.saving && event.preventDefault());
 
+  let sync: DocumentSync;
+  // A change of the textarea would end the word that an input method is composing.
+  area.addEventListener('compositionstart', () =>
+    sync.pauseUntil(new Promise((resolve) => area.addEventListener('compositionend', resolve, { once: true }))),
+  );
+
   const documents = client.machine<typeof Document>('document');
   for (;;) {
-    const sync = new DocumentSync(documents, room, showState);
+    sync = new DocumentSync(documents, room, showState);
     bindText(area, sync.doc.getText(), setCursor);
     drawCursors = () => find('#cursors').replaceChildren(...cursorsOf(tabs, sync.doc, area.value));
     sync.doc.on('update', drawCursors);

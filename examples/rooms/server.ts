@@ -29,7 +29,7 @@ const member = await replicate({
 });
 
 /** Stands for your login: here, people are who they say they are, and may enter any room. */
-function identify({ url = '' }: IncomingMessage): Visitor | undefined {
+async function identify({ url = '' }: IncomingMessage): Promise<Visitor | undefined> {
   const query = new URLSearchParams(url.split('?')[1]);
   const [room, user] = [query.get('room') ?? 'lobby', query.get('user') ?? 'guest'];
   return NAME.test(room) && NAME.test(user) ? { room, user } : undefined;
@@ -55,7 +55,7 @@ async function answerTo(request: IncomingMessage): Promise<[number, string, stri
   if (path === '/') return [200, 'text/html', await readFile(new URL('index.html', import.meta.url), 'utf8')];
   if (path === '/main.js') return [200, 'text/javascript', await readFile('data/main.js', 'utf8')];
   if (path !== '/login') return [404, 'text/plain', 'Not found.'];
-  const visitor = identify(request);
+  const visitor = await identify(request);
   if (visitor === undefined) return [400, 'text/plain', 'A name has 1 to 32 letters, digits, _ or -.'];
   return [200, 'application/json', JSON.stringify(await logIn(visitor))];
 }
@@ -72,7 +72,7 @@ const server = createServer((request, response) => {
     (error: Error) => response.writeHead(500, { 'content-type': 'text/plain' }).end(error.message),
   );
 });
-server.on('upgrade', (request, stream, head) => host.upgrade(request, stream, head));
+server.on('upgrade', (request, stream, head) => void host.upgrade(request, stream, head));
 server.listen(base + id + 6, '127.0.0.1');
 
 await new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));

@@ -24,6 +24,7 @@ afterAll(() => cluster.stop());
 const documents = cluster.machine('document');
 
 interface Editor {
+  readonly sync: DocumentSync;
   readonly text: Y.Text;
   readonly ended: Promise<string>;
   saved(): Promise<unknown>;
@@ -36,7 +37,7 @@ async function open(key: string, through: Tenants<typeof document> = documents):
   // It rejects when the cluster stops.
   const ended = sync.run().catch((error: Error) => error.message);
   await saved();
-  return { text: sync.doc.getText(), ended, saved };
+  return { sync, text: sync.doc.getText(), ended, saved };
 }
 
 function updateWith(text: string): Uint8Array {
@@ -89,6 +90,20 @@ test('a page starts again if a restore takes its write before it has read that w
   expect(await editor.ended).toBe(REPLACED);
 });
 
+test('a page starts again if the id of its lost write comes back with the row of another user', async () => {
+  const editor = await open('taken');
+  const tenant = documents.of('taken');
+  const mayRead = Promise.withResolvers<void>();
+  editor.sync.pauseUntil(mayRead.promise);
+  await tenant.push(START, updateWith('first'));
+  editor.text.insert(0, 'lost');
+  await editor.saved();
+  await tenant.dropRowsAfter(1);
+  await tenant.push(START, updateWith('other'));
+  mayRead.resolve();
+  expect(await editor.ended).toBe(REPLACED);
+});
+
 test('a page reads a row anew that becomes a snapshot while it is half read', async () => {
   const writer = await open('half');
   const add = (text: string): Promise<unknown> => (writer.text.insert(0, text), writer.saved());
@@ -123,6 +138,25 @@ test('a paste that would fill the document is refused, and later edits are saved
   next.text.insert(0, 'later');
   await next.saved();
   expect((await open('full')).text.length).toBe(12_000_005);
+});
+
+test('deleted text makes space for a paste', async () => {
+  const editor = await open('emptied');
+  for (const letter of 'abc') {
+    if (letter === 'c') editor.text.delete(0, editor.text.length);
+    await editor.saved();
+    editor.text.insert(0, letter.repeat(6_000_000));
+    await editor.saved();
+  }
+  expect((await open('emptied')).text.length).toBe(6_000_000);
+});
+
+test('a page is loaded although another user never pauses', async () => {
+  const editor = await open(
+    'busy',
+    delayed(() => documents.of('busy').push(START, updateWith('x'))),
+  );
+  expect(editor.text.length).toBeGreaterThan(0);
 });
 
 test('the commands refuse what no page could read', async () => {

@@ -2,9 +2,11 @@
 import { isFlotillaError, type Tenants } from 'flotilla/client';
 import * as Y from 'yjs';
 import type * as Document from './document.ts';
-import { joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress } from './document.ts';
+import { joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYTES } from './document.ts';
 
 const RETRY_MS = 1_000;
+/** If no result has come this long after a write, the page asks whether a restore has taken that write. */
+const UNSEEN_WRITE_MS = 5_000;
 /** Another attempt would be refused too. */
 const REFUSALS = new Set(['InvalidArgument', 'LimitExceeded', 'PermissionDenied', 'QuotaExceeded']);
 const REPLACED = 'The document was restored or removed.';
@@ -21,6 +23,7 @@ export class DocumentSync {
   #pieces: Piece[] = [];
   #progress: Progress = { read: undefined, written: undefined };
   #following = new AbortController();
+  #pause: Promise<unknown> | undefined;
   #isLoaded = false;
   #endReason: string | undefined;
 
@@ -52,24 +55,32 @@ export class DocumentSync {
     }
   }
 
+  /** Holds the edits of others back until `ended` resolves. The page's own edits are still saved. */
+  pauseUntil(ended: Promise<unknown>): void {
+    this.#pause = ended;
+  }
+
   /** The arguments of a followed query are fixed, so this follows it only until the page has made progress. */
   async #readNext(): Promise<void> {
     const { signal } = (this.#following = new AbortController());
-    const args = [this.#progress, this.#pieces.reduce((sum, { data }) => sum + data.length, 0)] as const;
+    const args = [this.#progress, bytesOf(this.#pieces)] as const;
     try {
       for await (const pieces of this.#documents.follow(this.#key, { query: 'after', args, signal })) {
-        if (signal.aborted) return;
+        await this.#pause;
+        if (this.#endReason !== undefined) return;
         if (pieces === undefined) return this.#end(REPLACED);
-        if (pieces.length > 0) return this.#apply(pieces);
-        this.#isLoaded = true;
+        this.#apply(pieces, args[0].written);
+        this.#isLoaded ||= bytesOf(pieces) < RESULT_BYTES && this.#pieces.length === 0;
         this.#report();
+        if (pieces.length > 0) return;
       }
     } catch (error) {
       if (!signal.aborted) throw error;
     }
   }
 
-  #apply(pieces: readonly Piece[]): void {
+  /** @param checked The write that the query has found in the tenant */
+  #apply(pieces: readonly Piece[], checked: Document.Mark | undefined): void {
     for (const piece of pieces) {
       const { id, stamp, isSnapshot, size } = piece;
       const [first = piece] = this.#pieces;
@@ -83,7 +94,8 @@ export class DocumentSync {
       }
       Y.applyUpdate(this.doc, update, this);
       const { written } = this.#progress;
-      this.#progress = { read: { id, stamp }, written: written !== undefined && written.id > id ? written : undefined };
+      const hasReadWrite = written === checked && (written?.id ?? 0) <= id;
+      this.#progress = { read: { id, stamp }, written: hasReadWrite ? undefined : written };
     }
   }
 
@@ -96,7 +108,8 @@ export class DocumentSync {
         if (written === undefined) return this.#end(REPLACED);
         this.#unsent.splice(0, count);
         this.#progress = { ...this.#progress, written };
-        this.#following.abort();
+        const following = this.#following;
+        setTimeout(() => following.abort(), UNSEEN_WRITE_MS);
       }
       this.#report();
     } catch (error) {
@@ -139,4 +152,8 @@ export class DocumentSync {
     if (!this.#isLoaded) this.#onState('loading');
     else this.#onState(this.#unsent.length > 0 ? 'saving' : 'saved');
   }
+}
+
+function bytesOf(pieces: readonly Piece[]): number {
+  return pieces.reduce((sum, { data }) => sum + data.length, 0);
 }

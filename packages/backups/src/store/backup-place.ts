@@ -11,7 +11,10 @@ export interface Cipher {
 export interface BackupTools {
   sha256(bytes: Uint8Array): Uint8Array;
   compress(plain: Uint8Array): Promise<Uint8Array>;
-  /** Resolves to undefined if the bytes are malformed, or would give more than `bytesMax`. */
+  /**
+   * Resolves to undefined if the bytes are malformed, or would give more than `bytesMax`. On Deno, bytes that were cut
+   * off give a part of the content, so check a hash.
+   */
   decompress(packed: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>;
   /** Derives a key for one series from the key of the user. */
   cipherOf(encryptionKey: string, series: string): Cipher;

@@ -79,7 +79,7 @@ export class Series {
     return this.#cipherIfAny()?.encrypt(packed) ?? packed;
   }
 
-  /** Resolves to undefined if the bytes are damaged. */
+  /** Resolves to undefined if the bytes cannot be read. The caller checks the hash of the result. */
   async unseal(sealed: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
     const packed = this.#decrypt(sealed);
     return packed && (await this.place.tools.decompress(packed, bytesMax));

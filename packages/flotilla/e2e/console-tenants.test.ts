@@ -27,6 +27,7 @@ test.skipIf(findChromium() === undefined)(
     await page.goto(`${http}/console`);
     const servers = await page.getByRole('region', { name: 'Servers' }).boundingBox();
     expect(servers!.y + servers!.height).toBeLessThan(800);
+    await page.getByRole('region', { name: 'Groups' }).locator('.scroll-hint').waitFor();
     await page.getByRole('link', { name: 'Tenants' }).click();
     await page.getByRole('region', { name: 'Disk' }).waitFor();
     await page.getByRole('button', { name: 'Open' }).click();

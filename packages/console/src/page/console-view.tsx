@@ -182,6 +182,9 @@ function Says({
   );
 }
 
+/** A default cluster with databases has 16 groups, and the group for its metadata. */
+const UNSCROLLED_GROUPS_MAX = 17;
+
 function Groups(props: {
   readonly status: ConsoleStatus;
   readonly shown: number;
@@ -211,8 +214,10 @@ function Groups(props: {
       {typeof group.stopped !== 'string' ? null : <em> stopped: {group.stopped}</em>}
     </>,
   ]);
+  const scrolls = groups.length > UNSCROLLED_GROUPS_MAX;
   return (
-    <section class="card groups" aria-label="Groups">
+    <section class={scrolls ? 'card groups many' : 'card groups'} aria-label="Groups">
+      {scrolls ? <p class="scroll-hint">Scroll the table for more groups ↓</p> : null}
       {groups.length === total ? null : (
         <p class="note">
           {groups.length} of {total} groups, the troubled and the busy ones first.{' '}

@@ -35,14 +35,14 @@ function tenantsIn(folder: string, isShared: boolean, runtime = systemRuntime) {
   const fileOf = (key: string): string => `${folder}/${key}-${isShared}.sqlite`;
   const schemas = new Map<string, number>();
   let version = 0;
-  function call(key: string, kind: RunSpec['kind'], statements: string[]): unknown {
+  function call(key: string, kind: RunSpec['kind'], statements: string[], more: Partial<RunSpec> = {}): unknown {
     const [record, paths] = [records.get(key), { folder, file: fileOf(key), checksums: `${fileOf(key)}.sums` }];
     const limit = { pages: 10_000, quota: 'tenant', pagesAfterDelete: 10_000 } as const;
     const requests = [{ caller: undefined, calls: [callOf('runAll', [statements])] }];
     // A migration needs a connection of its own. Another schema keeps one refusal from sparing the later calls.
     const mustMigrate = record === undefined || !isShared;
     const spec = { kind, key, paths, record, mustMigrate, version: ++version, limit, requests };
-    using run = engine.run({ ...spec, growthPagesMax: 10_000, recursionMs: Infinity });
+    using run = engine.run({ ...spec, growthPagesMax: 10_000, recursionMs: Infinity, ...more });
     const chunks = run.first === undefined ? [] : [run.first];
     while (chunks.length > 0 && chunks.at(-1)!.after === undefined) chunks.push(run.nextChunk());
     const after = chunks.at(-1)?.after;
@@ -178,6 +178,33 @@ test('a tenant above 128 KiB is opened if there is room, and otherwise copied un
   };
   expect([copiesWith(12), copiesWith(1)]).toEqual([0, 8]);
   load.mockRestore();
+});
+
+test.for([
+  { what: 'copies for stale queries', kind: 'queries', needsCopy: true, open: 2 },
+  { what: 'journals of refused commands', kind: 'commands', needsCopy: false, open: 2 },
+  { what: 'queries on the files', kind: 'queries', needsCopy: false, open: 6 },
+] as const)('with $what, $open tenants of 200 KiB stay open in 500 KiB', async ({ kind, needsCopy, open }) => {
+  await using folder = await temporaryFolder();
+  using tenants = tenantsIn(folder.path, true);
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  for (const key of keys) tenants.call(key, 'commands', [many(10, 9_000)]);
+  tenants.engine.release('');
+  tenants.engine.openMax = 100;
+  const statements = kind === 'queries' ? ['SELECT 1'] : ['DELETE FROM t', 'throw'];
+  for (const key of keys)
+    for (let run = 0; run < 4; run++) tenants.call(key, kind, statements, { needsCopy, growthPagesMax: 500 });
+  const isOpen = (key: string) => tenants.engine.isOpen({ paths: { file: tenants.fileOf(key) }, needsCopy } as RunSpec);
+  expect(keys.filter(isOpen)).toHaveLength(open);
+});
+
+test('one stale query does not leave a copy of its tenant open', async () => {
+  await using folder = await temporaryFolder();
+  using tenants = tenantsIn(folder.path, true);
+  tenants.engine.openMax = 100;
+  tenants.call('a', 'commands', [many(10, 9_000)]);
+  tenants.call('a', 'queries', ['SELECT 1'], { needsCopy: true });
+  expect(tenants.engine.isOpen({ paths: { file: tenants.fileOf('a') }, needsCopy: true } as RunSpec)).toBe(false);
 });
 
 test('a large tenant that stays open repeats the check of its opening', async () => {

@@ -77,7 +77,7 @@ test('a failed entry fails all its senders, which then go one by one', async () 
 });
 
 test.for(['NotLeader', 'ProposalOutcomeUnknown'] as const)('senders still share an entry after %s', async (code) => {
-  const { deliver, entries } = tenantThat(() => Promise.reject(new FlotillaError(code, '', {} as never)));
+  const { deliver, entries } = tenantThat(() => Promise.reject(new FlotillaError(code, { message: '' } as never)));
   for (let attempt = 0; attempt < 2; attempt++) await Promise.allSettled([deliver('a'), deliver('b')]);
   expect(entries).toEqual(['ab', 'ab']);
 });

@@ -40,10 +40,13 @@ test('db.sql of a tenant gives the same results as ctx.storage.sql of a Durable 
       use: (db) => JSON.stringify(useCursors(db.sql)),
       count: (db) => db.sql.exec('SELECT 1').rowsRead,
       readDate: (db) => db.sql.exec('SELECT ? AS at', new Date() as never).one(),
+      readLaterDate: (db) => db.sql.exec('SELECT ?, ? AS at', 1, new Date() as never).one(),
+      readObject: (db) => db.sql.exec('SELECT ?, ?', {}, 'second').one(),
+      readNamed: (db) => db.sql.exec('SELECT :a AS a, ? AS b', { a: 1 }, 2).one(),
       readAfterDrop(db) {
         const cursor = db.sql.exec('SELECT * FROM artists');
         db.sql.exec('ALTER TABLE artists DROP COLUMN name');
-        return cursor.toArray();
+        return cursor.toArray()[0];
       },
     },
     queries: { size: (db) => db.sql.databaseSize },
@@ -54,6 +57,8 @@ test('db.sql of a tenant gives the same results as ctx.storage.sql of a Durable 
   expect(text, server.output).toMatch(/^\{/);
   expect(JSON.parse(await member.of('a').use())).toEqual(JSON.parse(text));
   expect(await member.of('a').size()).toBeGreaterThan(100_000);
-  for (const refused of ['count', 'readDate', 'readAfterDrop'] as const)
+  expect(await member.of('b').readAfterDrop()).toEqual({ id: 1, name: 'Alice' });
+  expect(await member.of('b').readNamed()).toEqual({ a: 1, b: 2 });
+  for (const refused of ['count', 'readDate', 'readLaterDate', 'readObject'] as const)
     await expect(member.of('a')[refused]()).rejects.toMatchObject({ code: 'InvalidArgument' });
 });

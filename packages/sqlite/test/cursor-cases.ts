@@ -28,7 +28,14 @@ export function useCursors(sql: Database['sql']): Record<string, unknown> {
     columnNames: [
       sql.exec('SELECT id AS a, name, 1 AS a FROM artists WHERE 0').columnNames,
       sql.exec('DELETE FROM artists WHERE 0').columnNames,
+      sql.exec('CREATE TABLE renamed (a, b)').columnNames,
+      sql.exec('CREATE INDEX by_a ON renamed (a)').columnNames,
     ],
+    namesBeforeChange: ((cursor) => [
+      sql.exec('ALTER TABLE renamed RENAME a TO c').columnNames,
+      cursor.columnNames,
+      sql.exec('SELECT * FROM renamed').columnNames,
+    ])(sql.exec('SELECT * FROM renamed')),
     sameNames: sql.exec('SELECT 1 AS a, 2 AS a').toArray(),
     several: sql.exec("INSERT INTO artists VALUES (4, 'a;b'); SELECT name FROM artists WHERE id = ?; ", 4).toArray(),
     trigger: sql

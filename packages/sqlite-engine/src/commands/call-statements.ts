@@ -111,7 +111,10 @@ export class CallStatements {
     const { kind, tokens } = compiled;
     if (kind === 'read') return this.#read(compiled, method, bindings, options);
     if (kind === 'transaction') return this.#asSavepoint(sql, tokens[0]);
-    if (kind === 'file') throw refused(sql, 'it works on one file, and not on the data. ANALYZE renews the statistics');
+    if (kind === 'file') {
+      const advice = tokens.includes('optimize') ? '. ANALYZE renews the statistics' : '';
+      throw refused(sql, `it works on one file, and not on the data${advice}`);
+    }
     if (kind === 'setting' && pragmaOf(tokens).name !== 'defer_foreign_keys')
       throw refused(sql, 'it would change only one connection. A migration may have it');
     if (this.#writes === undefined) {

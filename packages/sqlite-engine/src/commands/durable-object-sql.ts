@@ -28,7 +28,8 @@ export class DurableObjectSql implements Sql {
     if (earlier.some((sql) => parameterNamesOf(sql).length > 0))
       throw invalidArgument('parameters', 'only the last statement of db.sql.exec may have parameters');
     for (const sql of earlier) run.runPlain(sql);
-    return new Cursor(run, last, byPosition(run.compile(last), bindingsOf(parameters)));
+    const compiled = run.compile(last);
+    return new Cursor(run, compiled, byPosition(compiled, bindingsOf(parameters)));
   };
 
   get databaseSize(): number {
@@ -36,18 +37,34 @@ export class DurableObjectSql implements Sql {
   }
 }
 
-const parameterNames = new WeakMap<Compiled, readonly (string | undefined)[]>();
+/** The names in a statement. A parameter `?` has none. */
+interface Names {
+  readonly parameters: readonly (string | undefined)[];
+  readonly columns: readonly string[];
+}
+
+/** A change of the schema makes the connection compile its statements again, so an entry never gets out of date. */
+const knownNames = new WeakMap<Compiled, Names>();
+
+function namesOf(compiled: Compiled): Names {
+  const names = knownNames.get(compiled) ?? {
+    parameters: parameterNamesOf(compiled.sql),
+    columns: compiled.statement?.columns().map(({ name }) => name) ?? [],
+  };
+  knownNames.set(compiled, names);
+  return names;
+}
 
 /** Each parameter needs a value, also one with a name, and `undefined` is NULL. `node:sqlite` has other rules. */
 function byPosition(compiled: Compiled, given: Bindings): Bindings {
-  if (given.named !== undefined) return given;
-  const names = parameterNames.get(compiled) ?? parameterNamesOf(compiled.sql);
-  parameterNames.set(compiled, names);
-  if (given.values.length !== names.length)
-    throw invalidArgument(
-      'parameters',
-      `${shown(compiled.sql)} needs ${names.length} values, and got ${given.values.length}`,
-    );
+  const names = namesOf(compiled).parameters;
+  const isNamed = given.named !== undefined;
+  const needed = isNamed ? names.filter((name) => name === undefined).length : names.length;
+  if (isNamed ? given.values.length < needed : given.values.length !== needed) {
+    const got = `${given.values.length}${isNamed ? ' after an object of named values' : ''}`;
+    throw invalidArgument('parameters', `${shown(compiled.sql)} needs ${needed} values, and got ${got}`);
+  }
+  if (isNamed) return given;
   const values: SqlValue[] = [];
   let named: Map<string, SqlValue> | undefined;
   for (const [at, value = null] of given.values.entries()) {
@@ -60,28 +77,19 @@ function byPosition(compiled: Compiled, given: Bindings): Bindings {
 
 /** The statement runs to its end at once, since only its reader says whether it wants arrays or objects. */
 class Cursor<Row> implements SqlCursor<Row> {
+  readonly columnNames: string[];
   readonly rowsWritten: number;
   readonly #sql: string;
   readonly #rows: ArrayIterator<SqlValue[]>;
-  readonly #columns: () => string[];
-  #names: string[] | undefined;
 
-  constructor(run: CallStatements, sql: string, bindings: Bindings) {
-    const { kind, hasReturning } = run.compile(sql);
+  constructor(run: CallStatements, compiled: Compiled, bindings: Bindings) {
+    const { sql, kind, hasReturning } = compiled;
+    this.columnNames = [...namesOf(compiled).columns];
     // With RETURNING, each changed row gives one row. Otherwise only `run` counts the changes.
     const { rows, changes } = run.execute(sql, kind === 'rows' && !hasReturning ? 'run' : 'all', bindings, AS_ARRAYS);
     this.rowsWritten = kind !== 'rows' ? 0 : hasReturning ? rows.length : Number(changes);
     this.#sql = sql;
     this.#rows = (rows as SqlValue[][]).values();
-    this.#columns = () =>
-      run
-        .compile(sql)
-        .statement?.columns()
-        .map(({ name }) => name) ?? [];
-  }
-
-  get columnNames(): string[] {
-    return (this.#names ??= this.#columns());
   }
 
   get rowsRead(): never {
@@ -114,11 +122,6 @@ class Cursor<Row> implements SqlCursor<Row> {
   }
 
   #objectOf(values: readonly SqlValue[]): Row {
-    if (values.length !== this.columnNames.length)
-      throw invalidArgument(
-        'sql',
-        `the columns of ${shown(this.#sql)} have changed. Read its cursor before you alter the table`,
-      );
     return Object.fromEntries(this.columnNames.map((name, at) => [name, values[at]])) as Row;
   }
 }

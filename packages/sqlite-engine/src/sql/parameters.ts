@@ -42,8 +42,7 @@ export function bindingsOf(parameters: SqlParameters): Bindings {
 /** The arguments for a statement of `node:sqlite`. @throws {FlotillaError} InvalidArgument */
 export function argumentsOf({ named, values }: Bindings): SqlValue[] {
   // `node:sqlite` would take a Date or an array in the first place for an empty list of names, and bind NULL.
-  const [first] = values;
-  if (typeof first === 'object' && first !== null && !isBytes(first))
+  if (values.some((value) => typeof value === 'object' && value !== null && !isBytes(value)))
     throw invalidArgument('parameters', 'a parameter must be null, a number, a bigint, a string or bytes');
   return (named === undefined ? values : [Object.fromEntries(named), ...values]) as SqlValue[];
 }

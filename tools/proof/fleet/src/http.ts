@@ -7,6 +7,8 @@ export interface HttpAnswer {
 
 /** Nothing listens on the port, or the process ended during the request. */
 const DOWN = new Set(['ECONNREFUSED', 'ECONNRESET', 'UND_ERR_SOCKET']);
+/** The errors of Deno's `fetch` have no code. */
+const DOWN_ON_DENO = /Connection re(fused|set)/;
 
 /** A GET request on a new connection: one that is kept alive may lead to a process that was killed meanwhile. */
 export async function get(url: string, timeoutMs = 30_000): Promise<HttpAnswer> {
@@ -19,7 +21,8 @@ export async function getIfUp(url: string): Promise<HttpAnswer | undefined> {
   try {
     return await get(url);
   } catch (error) {
-    if (DOWN.has(((error as Error).cause as NodeJS.ErrnoException | undefined)?.code ?? '')) return undefined;
+    const { code = '', message = '' } = ((error as Error).cause ?? {}) as Partial<NodeJS.ErrnoException>;
+    if (DOWN.has(code) || DOWN_ON_DENO.test(message)) return undefined;
     throw error;
   }
 }

@@ -12,6 +12,8 @@ const STAGING_BYTES_MAX = 16 * 1024 * 1024;
 export const RESULT_BYTES = 512 * 1024;
 const UPLOAD_MS = 3_600_000;
 const COMPACT_EVERY = 500;
+/** `COMPACT_EVERY` updates of this size take only 2 MiB. */
+const SMALL_UPDATE_BYTES = 4 * 1024;
 /** Compaction leaves the newest rows alone, so that open pages need not read the snapshot. */
 const RECENT_ROWS = 100;
 /** A page that is further behind must start again. */
@@ -39,9 +41,7 @@ export const commands = {
     if (typeof upload !== 'string' || upload.length > 36) throw new Error('An upload has a name of up to 36 letters.');
     if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1) throw new Error('The change is too large.');
     db.prepare('DELETE FROM parts WHERE expiresAt < ?').run(db.now);
-    const fits = (): boolean => storedBytes(db) + part.length <= STAGING_BYTES_MAX;
-    if (!fits()) compact(db, Number(db.prepare('SELECT max(id) AS id FROM updates').get()?.['id']));
-    if (!fits()) throw new Error('The document has no space for it.');
+    if (!makeSpace(db, part.length)) throw new Error('The document has no space for it.');
     db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
   },
 
@@ -51,9 +51,10 @@ export const commands = {
     if (!hasRowsOf(db, progress)) return undefined;
     const update = upload === undefined ? lastPart : joinBytes([...takeParts(db, upload), lastPart]);
     Y.decodeUpdate(update); // Throws for bytes that are not an update.
+    // Only compaction frees deleted text, so pastes could otherwise fill the tenant.
+    if (update.length > SMALL_UPDATE_BYTES) makeSpace(db, update.length);
     const stamp = crypto.randomUUID();
     const id = Number(db.prepare('INSERT INTO updates (stamp, data) VALUES (?, ?)').run(stamp, update).lastInsertRowid);
-    // Only compaction frees deleted text, so a few large pastes could otherwise fill the tenant.
     if (upload !== undefined) compact(db, id - 1);
     else if (id % COMPACT_EVERY === 0) compact(db, id - RECENT_ROWS);
     return { id, stamp };
@@ -91,6 +92,14 @@ function checkPart(part: Uint8Array): void {
 function hasRowsOf(db: Database, { read, written }: Progress): boolean {
   const row = db.prepare('SELECT 1 FROM updates WHERE id = ? AND stamp = ?');
   return [read, written].every((mark) => mark === undefined || row.get(mark.id, mark.stamp) !== undefined);
+}
+
+/** Compacts the document if the bytes would take it above `STAGING_BYTES_MAX`. Returns whether they then fit. */
+function makeSpace(db: Database, bytes: number): boolean {
+  const fits = (): boolean => storedBytes(db) + bytes <= STAGING_BYTES_MAX;
+  if (fits()) return true;
+  compact(db, Number(db.prepare('SELECT max(id) AS id FROM updates').get()?.['id']));
+  return fits();
 }
 
 function storedBytes(db: Database): number {

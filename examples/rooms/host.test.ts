@@ -25,6 +25,7 @@ async function startHost(
   const address = `ws://127.0.0.1:${port}`;
   const identify: HostOptions['identify'] = async ({ url = '/' }) => {
     if (url === '/expired') throw new Error('the login has expired');
+    if (url === '/null' || url === '/false') return JSON.parse(url.slice(1));
     return url === '/' ? undefined : { room: url.slice(1), user: 'ada' };
   };
   const host = new Host({ client, address, identify, open });
@@ -104,23 +105,36 @@ test.for([
   await until('the note is on the wall', () => other.heard.length === 2);
 });
 
-test('a login check that throws refuses only its socket', async () => {
+test('a login check that throws, or returns null or false, refuses only its socket', async () => {
   const { address } = await startHost();
-  await expect(once(new WebSocket(`${address}/expired`), 'open')).rejects.toThrow('403');
+  for (const path of ['expired', 'null', 'false'])
+    await expect(once(new WebSocket(`${address}/${path}`), 'open')).rejects.toThrow('403');
   expect((await visit(`${address}/later`)).heard).toHaveLength(1);
 });
 
-test('an object whose leave throws ends only its room', async () => {
-  const { address } = await startHost(async (room) => ({
-    ...(await openWall(walls, room)),
-    leave() {
-      throw new Error('a mistake');
-    },
-  }));
-  const [leaving, other] = [await visit(`${address}/left`), await visit(`${address}/left`)];
+function throwMistake(): never {
+  throw new Error('a mistake');
+}
+
+test.for([
+  ['throws', throwMistake],
+  ['rejects', async () => throwMistake()],
+] as const)('an object whose leave %s ends only its room', async ([room, leave]) => {
+  const { address } = await startHost(async () => ({ ...(await openWall(walls, room)), leave }));
+  const [leaving, other] = [await visit(`${address}/${room}`), await visit(`${address}/${room}`)];
   leaving.socket.close();
   await other.closed;
-  await until('the lock is free', () => isFree('left'));
+  await until('the lock is free', () => isFree(room));
+});
+
+test.for(['join', 'receive'] as const)('an object whose %s rejects closes the socket', async (method) => {
+  const { address } = await startHost(async (room) => ({
+    ...(await openWall(walls, room)),
+    [method]: async () => throwMistake(),
+  }));
+  const socket = new WebSocket(`${address}/${method}`).on('message', () => socket.send(note('refused')));
+  await once(socket, 'close');
+  await until('the lock is free', () => isFree(method));
 });
 
 test('a member relays to the host, and takes over when the host stops', async () => {
@@ -132,6 +146,13 @@ test('a member relays to the host, and takes over when the host stops', async ()
   expect(await isFree('relay')).toBe(true);
   await relayed.closed;
   expect((await visit(`${second.address}/relay`)).heard[0]).toContain('relayed');
+});
+
+test('a relay passes on the code with which the host closes a socket', async () => {
+  await visit(`${(await startHost()).address}/code`);
+  const relayed = await visit(`${(await startHost()).address}/code`);
+  relayed.socket.send('not JSON');
+  expect((await relayed.closed)[0]).toBe(1008);
 });
 
 test('a relay is closed if its host answers no pings', async () => {
@@ -155,7 +176,7 @@ test('a page without a login, and a relay without the secret, are refused', asyn
 });
 
 test('neither a failed upgrade nor a failed open leaves a lock behind', async () => {
-  const { address, port } = await startHost(() => Promise.reject(new Error('the object cannot be loaded')));
+  const { address, port } = await startHost(throwMistake);
   const stream = connect(port, '127.0.0.1');
   stream.write('GET /failed HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
   expect(String(await once(stream, 'data'))).toContain('400');

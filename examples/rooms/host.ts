@@ -4,21 +4,28 @@ import { timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { FlotillaClient } from 'flotilla';
+import type { FlotillaClient, Lock } from 'flotilla';
 import { WebSocket, WebSocketServer } from 'ws';
 import { HostedRoom, type LiveObject, sendOrDrop } from './hosted-room.ts';
 
 const LOCK_TTL_MS = 5_000;
 const PING_EVERY_MS = 5_000;
 const MESSAGE_BYTES_MAX = 64 * 1024;
+/** These codes say that the other side has sent no code, and must not be sent (RFC 6455, section 7.4.1). */
+const CODES_WITHOUT_FRAME = new Set([1005, 1006]);
 
 export type Visitor = { room: string; user: string };
+
+/** A login check in JavaScript may also refuse a page with null or false. */
+export function isVisitor(visitor: Partial<Visitor> | null | undefined): visitor is Visitor {
+  return typeof visitor?.room === 'string' && typeof visitor.user === 'string';
+}
 
 export interface HostOptions {
   readonly client: FlotillaClient;
   /** The URL at which the other members reach `upgrade` of this member. */
   readonly address: string;
-  /** Checks the login and the rights of a page. The page is refused if this returns undefined, or throws. */
+  /** Checks the login and the rights of a page. The page is refused if this returns no visitor, or throws. */
   identify(request: IncomingMessage): Visitor | undefined | Promise<Visitor | undefined>;
   /** Raises the room's counter, which fences all earlier hosts, and loads the object. */
   open(room: string): Promise<LiveObject>;
@@ -46,7 +53,7 @@ export class Host {
     } catch (error) {
       console.error(`A socket was refused: ${String(error)}`);
     }
-    if (visitor === undefined) {
+    if (!isVisitor(visitor)) {
       stream.end('HTTP/1.1 403 Forbidden\r\n\r\n', () => stream.destroy());
       return;
     }
@@ -93,17 +100,17 @@ export class Host {
 
   async #claim(room: string): Promise<HostedRoom | undefined> {
     const value = JSON.stringify({ address: this.#options.address, secret: this.#secret });
+    let lock: Lock | undefined;
     let hosted: HostedRoom | undefined;
     try {
-      const lock = await this.#options.client.tryLock(`host/${room}`, { value, ttlMs: LOCK_TTL_MS });
+      lock = await this.#options.client.tryLock(`host/${room}`, { value, ttlMs: LOCK_TTL_MS });
       if (lock === undefined) return undefined;
-      const object = await this.#options.open(room).catch(async (error: unknown) => {
-        await lock.release();
-        throw error;
-      });
-      return (hosted = new HostedRoom(object, lock, () => this.#rooms.delete(room)));
+      return (hosted = new HostedRoom(await this.#options.open(room), lock, () => this.#rooms.delete(room)));
     } finally {
-      if (hosted === undefined) this.#rooms.delete(room);
+      if (hosted === undefined) {
+        await lock?.release();
+        this.#rooms.delete(room);
+      }
     }
   }
 }
@@ -118,7 +125,7 @@ async function relay(near: WebSocket, address: string, headers: Record<string, s
     [far, near],
   ] as const) {
     from.on('message', (data: Buffer, isBinary) => sendOrDrop(to, isBinary ? data : data.toString()));
-    from.on('close', () => to.close());
+    from.on('close', (code, reason) => (CODES_WITHOUT_FRAME.has(code) ? to.close() : to.close(code, reason)));
   }
   await once(far, 'open');
   dropWhenSilent(far);

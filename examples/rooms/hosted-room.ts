@@ -16,10 +16,11 @@ export interface Peer {
 
 /** Your object. It may keep fields in memory, and send messages that it never stores. */
 export interface LiveObject {
-  join(peer: Peer): void;
-  /** If it throws, the peer's socket is closed. */
-  receive(peer: Peer, message: Message): void;
-  leave(peer: Peer): void;
+  /** If `join` or `receive` throws or rejects, the peer's socket is closed. */
+  join(peer: Peer): void | Promise<void>;
+  receive(peer: Peer, message: Message): void | Promise<void>;
+  /** If it throws or rejects, the host gives up the room. */
+  leave(peer: Peer): void | Promise<void>;
   /** Stores what has changed, if anything. It must reject if a newer host has opened the room. */
   save(): Promise<void>;
 }
@@ -55,26 +56,22 @@ export class HostedRoom {
       });
     };
     const peer = { user, send };
+    const refuse = (): void => socket.close(1008, 'The message was refused.');
     this.#sockets.add(socket);
     socket.on('message', (data: Buffer, isBinary) => {
       if (++unsavedMessages > UNSAVED_MESSAGES_MAX || this.#hasEnded) return socket.terminate();
       this.#afterSave(() => unsavedMessages--);
-      try {
-        this.#object.receive(peer, isBinary ? data : data.toString());
-      } catch {
-        socket.close(1008, 'The message was refused.');
-      }
+      attempt(() => this.#object.receive(peer, isBinary ? data : data.toString())).catch(refuse);
     });
     socket.on('close', () => {
       this.#sockets.delete(socket);
-      try {
-        this.#object.leave(peer);
-      } catch (error) {
-        void this.#giveUp(error);
-      }
+      attempt(() => this.#object.leave(peer)).catch((error: unknown) => this.#giveUp(error));
       this.#endIfEmpty();
     });
-    this.#object.join(peer);
+    attempt(() => this.#object.join(peer)).catch((error: unknown) => {
+      console.error(`A socket could not join ${this.#lock.name}: ${String(error)}`);
+      socket.terminate();
+    });
   }
 
   /** Drops the sockets and the waiting messages, and releases the lock. Pages then connect again. */
@@ -111,6 +108,11 @@ export class HostedRoom {
     console.error(`Giving up ${this.#lock.name}: ${String(error)}`);
     return this.end();
   }
+}
+
+/** Calls a method at once, and rejects if it throws or rejects. An error that nobody handles would end the member. */
+async function attempt(call: () => void | Promise<void>): Promise<void> {
+  await call();
 }
 
 /** A reader that is too slow is dropped, so that it cannot fill the member's memory. */

@@ -6,7 +6,7 @@ import { replicate } from 'flotilla';
 import { defineDatabase } from 'flotilla/sqlite';
 import { signToken } from 'flotilla/tokens';
 import * as document from './document.ts';
-import { Host, type Visitor } from './host.ts';
+import { Host, isVisitor, type Visitor } from './host.ts';
 import { openWall, wall } from './wall.ts';
 
 /** The answer to `/login`. */
@@ -56,7 +56,7 @@ async function answerTo(request: IncomingMessage): Promise<[number, string, stri
   if (path === '/main.js') return [200, 'text/javascript', await readFile('data/main.js', 'utf8')];
   if (path !== '/login') return [404, 'text/plain', 'Not found.'];
   const visitor = await identify(request);
-  if (visitor === undefined) return [400, 'text/plain', 'A name has 1 to 32 letters, digits, _ or -.'];
+  if (!isVisitor(visitor)) return [400, 'text/plain', 'A name has 1 to 32 letters, digits, _ or -.'];
   return [200, 'application/json', JSON.stringify(await logIn(visitor))];
 }
 

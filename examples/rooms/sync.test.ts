@@ -18,7 +18,7 @@ const commands = {
 };
 const cluster = await LocalCluster.start({
   nodes: 1,
-  machines: { document: defineDatabase({ ...document, commands }) },
+  machines: { document: defineDatabase({ ...document, commands, tenantBytesMax: 32 * 1024 * 1024 }) },
 });
 afterAll(() => cluster.stop());
 const documents = cluster.machine('document');
@@ -149,6 +149,18 @@ test('deleted text makes space for a paste', async () => {
     await editor.saved();
   }
   expect((await open('emptied')).text.length).toBe(6_000_000);
+});
+
+test('text that is replaced again and again does not fill the document', async () => {
+  const editor = await open('replaced');
+  for (let count = 0; count < 300; count++) {
+    editor.sync.doc.transact(() => {
+      editor.text.delete(0, editor.text.length);
+      editor.text.insert(0, 'x'.repeat(120_000));
+    });
+    await editor.saved();
+  }
+  expect((await open('replaced')).text.length).toBe(120_000);
 });
 
 test('a page is loaded although another user never pauses', async () => {

@@ -152,10 +152,12 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     await expectText([ada, bob], 'kept');
     await ada.getByText('The document was restored or removed.').waitFor();
 
+    await ada.clock.setFixedTime(Date.now());
     await rooms.flotilla('tenant remove lobby --database document --yes');
     await expectText([ada, bob], '');
     await write(ada, 'in between');
     await expectText([bob], 'in between');
+    expect(await ada.locator('#notice').textContent(), 'typing does not clear a new notice').not.toBe('');
     await restore();
     await expectText([ada, bob], 'kept');
     await write(bob, '!');

@@ -10,6 +10,8 @@ import { WallSocket } from './wall-socket.ts';
 
 const STATES: Record<SyncState, string> = { loading: 'Loading…', saving: 'Saving…', saved: 'Saved' };
 const TYPING_MS = 2_000;
+/** Typing clears a notice only after this time, so that a user who is typing can read it. */
+const NOTICE_MS = 10_000;
 const NOTES_SHOWN = 200;
 
 const area = find<HTMLTextAreaElement>('textarea');
@@ -39,7 +41,10 @@ async function showDocument({ room, user, servers }: Login): Promise<never> {
     find('#online').replaceChildren(...[...new Set(tabs.map((tab) => tab.user))].map(listItem));
     drawCursors?.();
   });
-  area.onbeforeinput = () => (find('#notice').textContent = '');
+  let noticeShownAt = 0;
+  area.onbeforeinput = () => {
+    if (Date.now() - noticeShownAt > NOTICE_MS) find('#notice').textContent = '';
+  };
   area.onscroll = () => (find('#cursors').style.translate = `${-area.scrollLeft}px ${-area.scrollTop}px`);
   addEventListener('beforeunload', (event) => find('#state').textContent === STATES.saving && event.preventDefault());
 
@@ -57,6 +62,7 @@ async function showDocument({ room, user, servers }: Login): Promise<never> {
     sync.doc.on('update', drawCursors);
     drawCursors();
     find('#notice').textContent = await sync.run();
+    noticeShownAt = Date.now();
   }
 }
 

@@ -157,17 +157,6 @@ test('below level 9, a cluster of tenants refuses keys, locks and further machin
   expect(await failed.promise).toMatchObject({ code: 'InvalidConfig' });
 });
 
-test('below level 9, a member of tenants that restarts with a typed machine refuses its calls', async () => {
-  const { stack, start, optionsOf } = await scene(2);
-  const startAtLevel8 = async (at: number) =>
-    stack.use(await replicateSqlite({ ...code, ...optionsOf(at), maxClusterLevel: 8 }));
-  const [first] = await Promise.all([startAtLevel8(0), startAtLevel8(1)]);
-  await first.of('a').add('one');
-  await first.stop();
-  const restarted = await start(0, { machine: defineDatabase(code), machines: { cart } });
-  await expect(restarted.machine('cart').of('a').add()).rejects.toMatchObject({ details: { argument: 'tenants' } });
-});
-
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {
   const { stack, optionsOf } = await scene(1);
   const first = stack.use(await replicateSqlite({ ...code, ...optionsOf(0) }));

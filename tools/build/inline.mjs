@@ -3,6 +3,10 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { isBuiltin } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 
+/** Deno 2.0 lacks `getBuiltinModule`, and a copied library needs that before `requireSupportedDeno` can run. */
+const REFUSE_OLD_DENO = `if (process.getBuiltinModule === undefined && globalThis.Deno !== undefined)
+  throw new Error('flotilla needs Deno 2.8 or newer; this is Deno ' + Deno.version.deno + '. Run "deno upgrade".');`;
+
 /**
  * An esbuild plugin for the `require('net')` of a copied library. ES modules have no `require`, and one made by
  * `createRequire` would break when a user bundles the result as CommonJS.
@@ -14,7 +18,7 @@ export const builtinsWithoutRequire = {
       kind === 'require-call' && isBuiltin(path) ? { path, namespace: 'builtin' } : undefined,
     );
     onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-      contents: `module.exports = process.getBuiltinModule(${JSON.stringify(path)});`,
+      contents: `${REFUSE_OLD_DENO}\nmodule.exports = process.getBuiltinModule(${JSON.stringify(path)});`,
     }));
   },
 };

@@ -106,6 +106,8 @@ test('a member that returns gets only the tenants that have changed, and none of
   await members[0]!.of('idle', PATIENT).fill(2_000);
   await Promise.all(['removed', ...changed].map((key) => members[0]!.of(key, PATIENT).add('x')));
   await until('all have them', () => ['idle', 'removed', ...changed].every((key) => areEqual(filesOf(key))));
+  // A member also gets the tenants that have changed since its last checkpoint, so all take one now.
+  await client.admin.erase();
   await members[2]!.stop();
   await Promise.all(['new', ...changed].map((key) => members[0]!.of(key, PATIENT).add('y')));
   await members[0]!.remove('removed');

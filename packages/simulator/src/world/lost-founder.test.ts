@@ -2,7 +2,7 @@ import { delay } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { FaultyCluster } from '../../test/faulty-cluster.js';
 
-const SEEDS = Array.from({ length: process.env['FLOTILLA_FULL'] === '1' ? 200 : 12 }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: globalThis.process?.env['FLOTILLA_FULL'] === '1' ? 200 : 12 }, (_, at) => at + 1);
 
 test.for(SEEDS)('a founder may lose its process and its disk right after the first answer (seed %i)', async (seed) => {
   const faulty = new FaultyCluster(seed % 4 === 0 ? 5 : 3, { numGroups: 4 }, `founder ${seed}`);

@@ -75,5 +75,5 @@ test('effects that release 0.5.0 left waiting run after a rolling upgrade with t
   expect(JSON.parse((await machine('drop default --state waiting --prefix dead --json')).stdout)).toEqual({
     dropped: 1,
   });
-  expect((await machine(`drop default ${dead}`)).stderr).toContain('has no effect or message');
+  expect((await machine(`drop default ${dead}`)).stderr).toContain(`"${dead}" to drop`);
 });

@@ -1,11 +1,15 @@
 // A member with keys, a typed machine and a database. For each line of its input, it collects garbage and prints the
 // size of its heap.
+import os from 'node:os';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { defineMachine, replicate } from '../../../../dist/index.js';
 import { defineDatabase } from '../../../../dist/sqlite.js';
 import * as shop from './shop.mjs';
+
+// With more memory, a member would keep all tenants of the test open, and never close one.
+os.totalmem = () => 2 ** 30;
 
 const { hasThreads, ...options } = JSON.parse(process.argv[2]);
 const counter = defineMachine({

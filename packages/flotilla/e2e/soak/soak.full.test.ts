@@ -2,13 +2,14 @@ import { expect, test } from 'vitest';
 import { connect, type FlotillaClient } from '../../src/index.js';
 import { growthOf, measuredMembers, type Shop, type Usage } from './measured-members.js';
 
-const ROUNDS = 20;
-/** Each visit is a connection of its own. 20 rounds of 25 visits with 1,000 calls are half a million calls. */
+/** Resident memory still rises during about the first 20 rounds. */
+const ROUNDS = 60;
+/** Each visit is a connection of its own. 60 rounds of 25 visits with 1,000 calls are 1.5 million calls. */
 const VISITS = { perRound: 25, atOnce: 5, calls: 1_000, callsAtOnce: 64 };
 /** Most calls go to a few tenants. One in 40 goes to the many, which are more than a member keeps open. */
 const TENANTS = { few: 8, many: 600 };
 const PATIENT = { timeoutMs: 120_000 };
-/** What a member may gain from the second quarter of the run to the last, with 125,000 calls between them. */
+/** What a member may gain from the second quarter of the run to the last, with 375,000 calls between them. */
 const GROWTH_MAX: Usage = { heap: 1_500_000, resident: 12_000_000, threads: 1, descriptors: 4 };
 
 interface Counter {
@@ -63,7 +64,7 @@ async function inParallel(count: number, atOnce: number, work: (at: number) => P
 }
 
 test.skipIf(process.platform !== 'linux').for(['node', 'deno'] as const)(
-  'on %s, heap, resident memory, threads and descriptors level off during half a million calls',
+  'on %s, heap, resident memory, threads and descriptors level off during 1.5 million calls',
   { timeout: 3_600_000 },
   async (runtime) => {
     const { seeds, measure } = await measuredMembers(runtime, [true, false]);

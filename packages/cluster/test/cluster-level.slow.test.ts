@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { raiseLevelNow } from '../src/control-plane/member-access.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 const EARLIER = { maxClusterLevel: 1 };
@@ -36,6 +37,21 @@ describe('the cluster level', () => {
     await world.allReady(...nodes);
     await world.until(() => levels(world).join() === '10,10,10');
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
+  });
+
+  test.for([
+    { founders: 1, expected: 10 },
+    { founders: 2, expected: 4 },
+  ])('goes to $expected if the first of $founders founders needs level 4', async ({ founders, expected }) => {
+    const world = new ClusterWorld();
+    const nodes = ['a', 'b'].slice(0, founders).map((name) => world.node(name));
+    const first = nodes[0]!;
+    await first.start({ seeds: nodes.map(({ address }) => address), forceBootstrap: true });
+    while (!first.node.mayUse(4)) {
+      raiseLevelNow(first.node, 4);
+      await world.virtual.advance(10);
+    }
+    expect(levels(world)).toEqual([expected]);
   });
 
   test('counts several seed addresses of one node as one member', async () => {

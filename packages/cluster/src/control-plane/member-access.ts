@@ -6,7 +6,7 @@ import type { ManualMoves } from './admin/manual-moves.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { Peers } from './control/peers.js';
 import type { ClusterEvent } from './events/cluster-event.js';
-import { raiseLevelWithout } from './members/level-raising.js';
+import { raiseLevelForFeature } from './members/level-raising.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
 import { replicaHolders } from './metadata/databases-mark.js';
 import { retriesIn } from './node/key-calls.js';
@@ -85,8 +85,10 @@ export function retriesOf(node: ClusterNode): Retries {
  * for a program that cannot work below that level. Call it periodically: a failed attempt is not reported.
  */
 export function raiseLevelNow(node: ClusterNode, level: number): void {
-  const member = node.internals().member;
+  const { config, member } = node.internals();
   if (member?.control.metadata.acting !== true) return;
   // The next call tries again.
-  raiseLevelWithout({ metadata: member.control.metadata, peers: member.peers }, 0, level).catch(() => undefined);
+  raiseLevelForFeature({ config, metadata: member.control.metadata, peers: member.peers }, level).catch(
+    () => undefined,
+  );
 }

@@ -8,7 +8,7 @@ import type { ControlContext } from '../control/control-context.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import { type LeaderCall, type LeaderRequest, serveOnLeader } from '../control/through-leader.js';
-import { FIRST_EPOCH, raiseLevelWithout } from '../members/level-raising.js';
+import { FIRST_EPOCH, raiseLevelForFeature } from '../members/level-raising.js';
 import { ACCESS_CHANGE, type AccessChange, isSpiffeChange } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 import { checkLevel } from '../metadata/cluster-level.js';
@@ -32,7 +32,7 @@ const LEARN_METADATA: RequestKind<number, undefined> = {
 /** How long a change waits for the other servers (ms). A slower one learns of it from heartbeats. */
 const SPREAD_MS = 1_000;
 
-type Context = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'leaders'> & {
+type Context = Pick<ControlContext, 'runtime' | 'config' | 'view' | 'peers' | 'leaders'> & {
   readonly metadata: MetadataGroup;
   /** This node's id, if it has SPIFFE settings. */
   readonly spiffeId: string | undefined;
@@ -87,7 +87,7 @@ async function decide(context: Context, change: AccessChange, wait: WaitOptions)
 async function raiseLevel(context: Context, level: number): Promise<void> {
   const { metadata, peers } = context;
   const { size } = metadata.state.topology.nodes;
-  const heldBackBy = await raiseLevelWithout(context, 0, level).catch((error: unknown) => {
+  const heldBackBy = await raiseLevelForFeature(context, level).catch((error: unknown) => {
     throw metadata.state.topology.nodes.size === size ? error : notReady('a node has just joined');
   });
   const isUnheard = (node: number): boolean => peers.understoodLevelOf(node) === undefined;

@@ -8,6 +8,8 @@ const CHECK_ELECTIONS = 30;
 /** The epoch of a cluster's first leader. */
 export const FIRST_EPOCH = 1;
 
+type LevelContext = Pick<ControlContext, 'config' | 'metadata' | 'peers'>;
+
 /**
  * Raises the cluster level while this node leads group 0, once two checks in a row found that every member understands
  * the next one. The time between them leaves room to start nodes of two releases together, and to go back when an
@@ -20,10 +22,10 @@ export const FIRST_EPOCH = 1;
  * Each new leader commits the level once more, because a replica that ran an earlier release when the level rose has
  * ignored it.
  */
-export function raiseClusterLevel({ config, metadata, peers }: ControlContext, isRestored: boolean): Step {
+export function raiseClusterLevel(context: LevelContext, isRestored: boolean): Step {
+  const { config, metadata } = context;
   const { electionTimeoutMs, maxClusterLevel } = config;
   const intervalMs = CHECK_ELECTIONS * electionTimeoutMs;
-  const founders = config.founders ?? serversAmongSeeds(config);
   let nextCheck: { readonly atMs: number; readonly isFounding: boolean } | undefined;
   let lastFound = { epoch: 0, level: 0 };
   /** The epoch in which this node last committed the level. */
@@ -31,26 +33,22 @@ export function raiseClusterLevel({ config, metadata, peers }: ControlContext, i
   /** How long this node has waited for seeds as the first leader. */
   let waitedMs = 0;
 
-  function understoodLevel(wanted: number): number {
-    return levelSupport(metadata.state.topology, wanted, (node) => peers.understoodLevelOf(node)).level;
-  }
-
   /** The level that a new cluster commits now, if any. */
   function foundingLevel(): number | undefined {
-    const { epoch, topology, level: present } = metadata.state;
+    const { epoch, level: present } = metadata.state;
     if (epoch !== FIRST_EPOCH) return undefined;
     waitedMs += electionTimeoutMs;
-    // Members are counted and not matched, since a seed may be another name for a member's address.
-    const isComplete = topology.nodes.size >= founders;
+    const isComplete = hasAllFounders(context);
     if (!isComplete && !isRestored) return undefined;
-    const level = understoodLevel(isComplete ? maxClusterLevel : Math.min(maxClusterLevel, FeatureLevel.leases));
+    const wanted = isComplete ? maxClusterLevel : Math.min(maxClusterLevel, FeatureLevel.leases);
+    const level = understoodLevel(context, wanted);
     return level > present ? level : undefined;
   }
 
   /** The level that an established cluster commits now, if any. */
   function steadyLevel(): number | undefined {
     const { epoch, level: present } = metadata.state;
-    const level = Math.max(present, understoodLevel(maxClusterLevel));
+    const level = Math.max(present, understoodLevel(context, maxClusterLevel));
     const isSteady = lastFound.epoch === epoch && lastFound.level === level;
     lastFound = { epoch, level };
     return !isSteady || level === 1 || (level === present && committedIn === epoch) ? undefined : level;
@@ -76,10 +74,32 @@ export function raiseClusterLevel({ config, metadata, peers }: ControlContext, i
   };
 }
 
+function understoodLevel({ metadata, peers }: LevelContext, wanted: number): number {
+  return levelSupport(metadata.state.topology, wanted, (node) => peers.understoodLevelOf(node)).level;
+}
+
+/** Members are counted and not matched, since a seed may be another name for a member's address. */
+function hasAllFounders({ config, metadata }: LevelContext): boolean {
+  return metadata.state.topology.nodes.size >= (config.founders ?? serversAmongSeeds(config));
+}
+
 /** Several seeds may be addresses of this node. They count as one. */
 function serversAmongSeeds({ seeds, listen, advertise = [] }: ControlContext['config']): number {
   const others = seeds.filter((seed) => !listen.includes(seed) && !advertise.includes(seed)).length;
   return others < seeds.length ? others + 1 : others;
+}
+
+/**
+ * Raises the level at once, for a feature that needs it. A new cluster that has all its founders goes straight to the
+ * highest level that they understand. Otherwise its first commands would run by the rules of an earlier release.
+ *
+ * @returns The nodes that hold the level back; none if the cluster has reached it
+ */
+export function raiseLevelForFeature(context: LevelContext, needed: number): Promise<readonly number[]> {
+  const { epoch, level } = context.metadata.state;
+  const goesFurther = level < needed && epoch === FIRST_EPOCH && hasAllFounders(context);
+  const wanted = goesFurther ? Math.max(needed, understoodLevel(context, context.config.maxClusterLevel)) : needed;
+  return raiseLevelWithout(context, 0, wanted);
 }
 
 /**

@@ -145,7 +145,15 @@ export class ClusterMember {
     this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes, keyspaces } = rebalancer;
-    const changeAccess = serveAccessChanges({ runtime, view, peers, leaders, metadata, spiffeId: options.spiffeId });
+    const changeAccess = serveAccessChanges({
+      runtime,
+      config,
+      view,
+      peers,
+      leaders,
+      metadata,
+      spiffeId: options.spiffeId,
+    });
     this.admin = {
       changeAccess,
       members: new MemberCommands({ view, leaders, decisions, changeAccess }),

@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { peersOf } from '@flotilla/cluster/internal';
+import { peersOf, watchLevel } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type {
@@ -67,9 +67,15 @@ export class CallDispatcher implements CallHandler {
     };
     let timer = runtime.setTimer(0, tick);
     const unwatch = node.watchLifecycle(() => this.#tick(node, runtime));
+    // Timers and effects wait for a level. A tick runs user code, so it must not come while group 0 applies entries.
+    const unwatchLevel = watchLevel(node, () => {
+      timer.cancel();
+      timer = runtime.setTimer(0, tick);
+    });
     return () => {
       timer.cancel();
       unwatch();
+      unwatchLevel();
       this.level3.stop();
       this.typed?.stop();
     };

@@ -48,8 +48,9 @@ test.for([
   await toggle(2, 'stopped');
   await write('with Node again');
   for (const number of [1, 3]) await toggle(number, 'stopped');
+  await page.shows(`${card(4)} .links`, 'none');
   await page.reload();
-  await page.shows('li', MARKUP);
+  for (const note of [MARKUP, 'without Node', 'with Node again']) await page.shows('li', note);
   expect(await browser.errors()).toEqual([]);
 
   expect((await fetch(`${url}start/0`, { method: 'POST', headers: { origin: 'http://other.example' } })).status).toBe(

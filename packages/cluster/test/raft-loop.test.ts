@@ -50,6 +50,20 @@ describe('restart', () => {
     expect(survivor.machine(1).texts).toEqual(['last']);
   });
 
+  test('a follower that is killed after it has lost its leader applies all it had applied', async () => {
+    const world = await RaftWorld.of(3, [1]);
+    await proposeAll(world, await world.elect(1, 1), 1, ['last']);
+    const survivor = world.node(3);
+    await world.until(() => survivor.machine(1).texts.includes('last'));
+    for (const id of [1, 2]) world.node(id).crash();
+    survivor.groups.hostChanged(1, 'suspected');
+    await world.virtual.advance(10);
+    survivor.crash();
+    await survivor.start();
+    await world.virtual.advance(100);
+    expect(survivor.machine(1).texts).toEqual(['last']);
+  });
+
   test('after a kill, a replica tries the command at which it stopped again, also without a quorum', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);

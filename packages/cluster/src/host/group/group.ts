@@ -241,7 +241,10 @@ export class Group {
   hostChanged(node: number, state: HostState): void {
     if (this.#state !== 'running') return;
     try {
-      if (this.quiescence.hostChanged(node, state)) this.wake();
+      // No further write may come, and after a restart without a quorum the commit index would be unknown.
+      const hasLostLeader = state !== 'alive' && node === this.raw.leader;
+      if (hasLostLeader) this.host.persistCommit(this.id);
+      if (this.quiescence.hostChanged(node, state) || hasLostLeader) this.wake();
     } catch (error) {
       this.fail(error);
     }

@@ -174,3 +174,12 @@ test('a large backlog is written in several batches, and a waiter is notified af
   expect(write()).toEqual({ groups: [3], waiters: 1, hasMore: true });
   expect(write()).toEqual({ groups: [4], waiters: 1, hasMore: false });
 });
+
+test('a stop takes a commit index that is queued alone, but not one whose entries are queued too', () => {
+  const queue = new AppendQueue();
+  for (const group of [1, 2]) queue.recovered(group, hard(1, 1, 0));
+  queue.add(1, work({ hardState: hard(1, 1, 3) }));
+  queue.addCommit(1);
+  queue.add(2, work({ entries: entries(1, 3, 1), hardState: hard(1, 1, 3) }));
+  expect(queue.takeCommits()).toEqual([{ group: 1, hardState: hard(1, 1, 3) }]);
+});

@@ -126,11 +126,15 @@ export class AppendQueue {
     if (queue.deferred !== undefined) this.#writeOf(queue);
   }
 
-  /** Takes all deferred commit indexes. They can be written after the batch in flight, without the queued writes. */
+  /**
+   * Takes the commit indexes that are deferred, or queued alone. They can be written after the batch in flight, without
+   * the other queued writes.
+   */
   takeCommits(): LogBatch {
     const writes: GroupWrite[] = [];
     for (const queue of this.#groups.values()) {
-      if (queue.deferred !== undefined) writes.push({ group: queue.group, hardState: queue.deferred });
+      const hardState = queue.deferred ?? hardStateAlone(queue.pending);
+      if (hardState !== undefined) writes.push({ group: queue.group, hardState });
       queue.deferred = undefined;
     }
     return writes;
@@ -268,6 +272,12 @@ function groupsInBatch(queues: readonly GroupQueue[]): number {
     for (const { data } of queues[count]?.pending?.entries ?? []) bytes += data.length;
   }
   return count;
+}
+
+/** The hard state of a write that has nothing else. Any other hard state may depend on the rest of its write. */
+function hardStateAlone(write: PendingWrite | undefined): HardState | undefined {
+  if (write === undefined || write.removed || write.resetLog) return undefined;
+  return write.entries.length === 0 && write.snapshotMark === undefined ? write.hardState : undefined;
 }
 
 function emptyWrite(): PendingWrite {

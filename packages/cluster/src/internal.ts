@@ -46,7 +46,6 @@ export {
   retriesOf,
   spiffeIdsOf,
   stopReplica,
-  watchLevel,
 } from './control-plane/member-access.js';
 export type { HealingGuide, HealingPlan } from './host/healing/healing-guide.js';
 export { type PeerRequests, RequestId, type RequestKind } from './host/peers/peer-requests.js';

@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { peersOf, watchLevel } from '@flotilla/cluster/internal';
+import { peersOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type {
@@ -10,6 +10,7 @@ import type {
   QueryRequest,
   RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
+import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { DatabaseHandler } from './databases/tenant-route.js';
 import { addressOf } from './instance/instance-address.js';
@@ -67,8 +68,10 @@ export class CallDispatcher implements CallHandler {
     };
     let timer = runtime.setTimer(0, tick);
     const unwatch = node.watchLifecycle(() => this.#tick(node, runtime));
-    // Timers and effects wait for a level. A tick runs user code, so it must not come while group 0 applies entries.
-    const unwatchLevel = watchLevel(node, () => {
+    // Timers and effects wait for this level. A tick runs user code, so it must not come while entries are applied.
+    const unwatchLevel = node.watchMetadata(() => {
+      if (!node.mayUse(FeatureLevel.machineChanges)) return;
+      unwatchLevel();
       timer.cancel();
       timer = runtime.setTimer(0, tick);
     });

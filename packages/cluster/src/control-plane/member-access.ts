@@ -80,13 +80,6 @@ export function retriesOf(node: ClusterNode): Retries {
   return retriesIn(node.internals());
 }
 
-/** Calls `listener` when a node learns of a higher cluster level. Returns a function that ends this. */
-export function watchLevel(node: ClusterNode, listener: () => void): () => void {
-  return node.internals().view.watch((state, previous) => {
-    if (state.level > previous.level) listener();
-  });
-}
-
 /**
  * Raises the cluster level without the usual wait, if this node leads group 0 and all members understand it. This is
  * for a program that cannot work below that level. Call it periodically: a failed attempt is not reported.

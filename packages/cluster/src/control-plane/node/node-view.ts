@@ -83,7 +83,7 @@ export abstract class NodeView {
     return this.#lifecycle.view.state.splits;
   }
 
-  /** Calls back after topology, routing or placement changed here, until the returned function is called. */
+  /** Calls back after topology, routing, placement or level changed here, until the returned function is called. */
   watchMetadata(listener: () => void): () => void {
     return this.#lifecycle.view.watch(listener);
   }

@@ -100,11 +100,14 @@ export class FreeSpace {
    */
   get tightGroup(): TenantsReport['tightGroup'] {
     const [largest] = this.#member.replicas.all().toSorted((a, b) => b.directory.pages - a.directory.pages);
-    if (largest === undefined || this.#member.node.groupStatus(largest.group).members.length < 2) return undefined;
+    if (largest === undefined) return undefined;
     const twiceBytes = 2 * largest.directory.pages * PAGE_BYTES;
     const neededBytes = twiceBytes + Math.min(twiceBytes, LOG_SPACE_BYTES);
     const freeBytes = this.#ownFreeBytes;
-    return WARNING_MARGIN * neededBytes > freeBytes ? { group: largest.group, neededBytes, freeBytes } : undefined;
+    if (WARNING_MARGIN * neededBytes <= freeBytes) return undefined;
+    // A replica that is just being opened or dropped has no status.
+    const status = this.#member.node.groupStatuses().find(({ group }) => group === largest.group);
+    return (status?.members.length ?? 0) < 2 ? undefined : { group: largest.group, neededBytes, freeBytes };
   }
 
   /** Whether this member's own disk is full. */

@@ -60,7 +60,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: flotilla }
       containers:
         - name: flotilla
-          image: registry.example/flotilla:0.10.0
+          image: registry.example/flotilla:0.11.0
           args: [serve]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -9,7 +9,7 @@ import { buildRelease, hasCommit } from './harness/releases.js';
 
 /** The last release, and the first with today's format of the transport. */
 const RELEASES = [
-  { version: '0.9.0', commit: '19763389' },
+  { version: '0.10.0', commit: 'bf4274ba' },
   { version: '0.5.0', commit: '2df2352c' },
 ];
 

@@ -10,6 +10,7 @@ import { step } from './harness/step.js';
 
 /** Earlier releases, the latest first, with the cluster level that their servers report. 0.1.0 knows no levels. */
 const RELEASES = [
+  { version: '0.10.0', commit: 'bf4274ba', level: 10 },
   { version: '0.9.0', commit: '19763389', level: 9 },
   { version: '0.8.0', commit: '6a189e3f', level: 8 },
   { version: '0.7.0', commit: 'ce054e79', level: 7 },
@@ -20,7 +21,7 @@ const RELEASES = [
   { version: '0.2.0', commit: 'cc52c547', level: 2 },
   { version: '0.1.0', commit: '09885b8', level: undefined },
 ];
-const LEVEL = 10;
+const LEVEL = 11;
 
 test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))(
   'a cluster of release $version is upgraded server by server, under load',

@@ -35,12 +35,12 @@ describe('the cluster level', () => {
     const begun = world.virtual.now();
     for (const node of nodes) await node.start({ seeds });
     await world.allReady(...nodes);
-    await world.until(() => levels(world).join() === '10,10,10');
+    await world.until(() => levels(world).join() === '11,11,11');
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
   test.for([
-    { founders: 1, expected: 10 },
+    { founders: 1, expected: 11 },
     { founders: 2, expected: 4 },
   ])('goes to $expected if the first of $founders founders needs level 4', async ({ founders, expected }) => {
     const world = new ClusterWorld();
@@ -60,7 +60,7 @@ describe('the cluster level', () => {
     const addresses = [node.address, node.address.replace(/\d+$/, '99')];
     const begun = world.virtual.now();
     await node.start({ listen: addresses, seeds: addresses });
-    await world.until(() => node.node?.mayUse(10) === true);
+    await world.until(() => node.node?.mayUse(11) === true);
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
@@ -72,10 +72,10 @@ describe('the cluster level', () => {
       expect(node.node.status().levelHeldBackBy).toContain(node.node.nodeId);
       await restarted(world, node, { seeds });
     }
-    await world.until(() => levels(world).join() === '10,10,10');
+    await world.until(() => levels(world).join() === '11,11,11');
     for (const { node } of nodes) {
-      expect(node.mayUse(10)).toBe(true);
-      expect(node.mayUse(11)).toBe(false);
+      expect(node.mayUse(11)).toBe(true);
+      expect(node.mayUse(12)).toBe(false);
       expect(node.status().levelHeldBackBy).toEqual([]);
     }
   });
@@ -114,17 +114,17 @@ describe('the cluster level', () => {
         .map(({ id }) => id),
     );
     await c.start();
-    await world.until(() => levels(world).join() === '10,10,10');
+    await world.until(() => levels(world).join() === '11,11,11');
   });
 
   test('once raised, makes the cluster reject joiners and former members of an earlier release, with the reason', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
-    await world.until(() => levels(world).join() === '10,10,10', 120_000);
+    await world.until(() => levels(world).join() === '11,11,11', 120_000);
     const d = world.node('d');
     await d.start({ seeds: [a.address], ...EARLIER });
     await world.until(() => d.node.lifecycle.phase === 'failed');
-    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 10') });
+    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 11') });
     expect(a.node.topology().nodes.size).toBe(3);
     await b.stop();
     await b.start({ seeds: [a.address], ...EARLIER });
@@ -135,7 +135,7 @@ describe('the cluster level', () => {
   test('is also learned by a node without a replica of group 0', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
-    await world.until(() => nodes.every(({ node }) => node.mayUse(10)), 180_000);
+    await world.until(() => nodes.every(({ node }) => node.mayUse(11)), 180_000);
     expect(nodes.some(({ node }) => node.groupStatuses().every(({ group }) => group !== 0))).toBe(true);
   });
 });
@@ -146,7 +146,7 @@ test('is reached by a new cluster even if one seed never starts', async () => {
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);
   for (const node of nodes) await node.start({ seeds });
   await world.virtual.advance(60_000);
-  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(10)])).toEqual([
+  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(11)])).toEqual([
     [1, true],
     [1, true],
   ]);

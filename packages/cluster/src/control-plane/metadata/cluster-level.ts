@@ -6,7 +6,7 @@ import { levelMismatch } from './cluster-errors.js';
  * previous release cannot read, and ask `mayUse` before such a thing is written. The features of each level are listed
  * in feature-levels.ts of the package `wire`.
  */
-export const CLUSTER_LEVEL = 10;
+export const CLUSTER_LEVEL = 11;
 
 /** The cluster level that the members support. */
 export interface LevelSupport {

@@ -53,6 +53,7 @@ const config: KnipConfig = {
     '.': {
       entry: [
         'tools/build/{build,bundle,sandbox-globals}.mjs',
+        'tools/ci/{run,run-nightly-share}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',
         'examples/*/{main,serve,server,conformance}.ts',

@@ -12,10 +12,12 @@ type ProjectOptions = NonNullable<Project['test']>;
 
 const commandLine = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
 
-/** Set by `npm run test:full`: every test runs on every runtime that can run it. */
+/** Set by `npm run test:full`: adds the nightly tests. */
 const isFull = process.env['FLOTILLA_FULL'] === '1';
 
-const LEFT_OUT = isFull || commandLine.filter.length > 0 ? [] : NIGHTLY_TESTS;
+const isFiltered = commandLine.filter.length > 0;
+
+const LEFT_OUT = isFull || isFiltered ? [] : NIGHTLY_TESTS;
 
 /** Seeds the property tests and the order of the tests in a file. */
 const seed = Number(process.env['FLOTILLA_SEED'] ?? 1);
@@ -36,6 +38,14 @@ const DIFFERS_BY_RUNTIME = [
   'packages/transport/src/proof/*.test.ts',
   'packages/*/src/golden.test.ts',
 ];
+
+/**
+ * The tests that Deno and Chromium repeat. Other portable code gives the same result everywhere, so its tests run on
+ * Node, unless the command line names them. The full tests add the consensus core, which must be right on each runtime.
+ */
+const REPEATED = isFiltered
+  ? ['packages/*/{src,test}/**/*.test.ts']
+  : [...DIFFERS_BY_RUNTIME, ...(isFull ? ['packages/raft-core/{src,test}/**/!(*.slow).test.ts'] : [])];
 
 /**
  * A worker holds all sources and results. With V8's defaults, the buffers of the tests make it mark them every few
@@ -100,18 +110,16 @@ const slow = unitTests('node', {
 
 const deno = unitTests('deno', {
   name: 'deno',
-  include: isFull
-    ? ['packages/*/{src,test}/**/*.test.ts']
-    : [
-        '**/*.deno.test.ts',
-        'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
-        'packages/node/src/http/http-drain.test.ts',
-        'packages/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
-        'packages/quic-transport-ponyfill/test/*.test.ts',
-        'packages/sqlite-engine/src/{connection/recursion-check,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
-        'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
-        ...DIFFERS_BY_RUNTIME,
-      ],
+  include: [
+    '**/*.deno.test.ts',
+    'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
+    'packages/node/src/http/http-drain.test.ts',
+    'packages/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
+    'packages/quic-transport-ponyfill/test/*.test.ts',
+    'packages/sqlite-engine/src/{connection/recursion-check,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
+    'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
+    ...REPEATED,
+  ],
   exclude: [
     'packages/{storage-browser,flotilla}/**',
     'packages/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
@@ -123,7 +131,7 @@ const deno = unitTests('deno', {
 const chromium = (executablePath: string): Project =>
   unitTests('browser', {
     name: 'chromium',
-    include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
+    include: ['**/*.browser.test.ts', ...REPEATED],
     exclude: [
       'packages/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
       // A page cannot set the header Origin.
@@ -162,18 +170,15 @@ const e2e = processTests({
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });
 
-/** Files that choose the runtimes of their servers themselves, so that another run would only repeat them. */
-const OWN_RUNTIMES =
-  'apps/server/e2e/{backup-documented,growing-documented,deno-permissions,descriptors,kubernetes,memory,monitoring,runtimes,sqlite-upgrade,upgrade}.test.ts';
-
-const e2eOn = (runtime: 'node' | 'deno'): Project =>
-  processTests({
-    ...E2E,
-    name: `e2e-${runtime}`,
-    include: ['apps/server/e2e/**/*.test.ts'],
-    exclude: [SMOKE, OWN_RUNTIMES],
-    env: { FLOTILLA_E2E_RUNTIMES: runtime },
-  });
+/** In `e2e`, the first server of a test runs on Node. These tests are about what a server asks of its runtime. */
+const e2eOnDeno = processTests({
+  ...E2E,
+  name: 'e2e-deno',
+  include: [
+    'apps/server/e2e/{command-line,disk,http,isolate,main-job,network,process,quic,startup,tls,waiting}.test.ts',
+  ],
+  env: { FLOTILLA_E2E_RUNTIMES: 'deno' },
+});
 
 /** The checks that need no tarball, and take seconds. */
 const RULES = `${CHECKS}/{layers,house-rules,public-api}.test.mjs`;
@@ -201,7 +206,7 @@ function projects(): Project[] {
   const { filter, options } = commandLine;
   if (options.project === undefined) return filter.length === 0 ? [fast] : [fast, slow, smoke, e2e, rules, checks];
   const browser = findChromium();
-  const all = [fast, slow, smoke, e2e, e2eOn('node'), e2eOn('deno'), rules, checks, checksFull];
+  const all = [fast, slow, smoke, e2e, e2eOnDeno, rules, checks, checksFull];
   return browser === undefined ? all : [...all, chromium(browser)];
 }
 

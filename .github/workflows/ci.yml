@@ -1,4 +1,5 @@
-# Runs each step of .ci/run as a job of its own. The nightly run, and one that is started by hand, are the full tests.
+# Runs each step of .ci/run as a job of its own. The nightly run, and one that is started by hand, are the full tests,
+# with a job for each part.
 name: CI
 
 on:
@@ -32,7 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [fast, simulator, types, lint, site, checks, slow, deno, chromium, e2e]
+        step: [fast, simulator, types, lint, site, checks, slow, deno, chromium, e2e, nightly-share]
     env:
       ARGUMENTS: ${{ matrix.step }}
     timeout-minutes: 45
@@ -47,7 +48,7 @@ jobs:
           fetch-depth: 0 # The upgrade test builds earlier releases.
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - if: matrix.step == 'slow'
+      - if: contains(env.ARGUMENTS, 'slow') || contains(env.ARGUMENTS, 'code')
         run: .ci/fetch-test-data
       - run: echo "$ARGUMENTS" | xargs .ci/run
         env:
@@ -58,11 +59,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [fast, simulator, types, lint, site, checks, slow, deno, chromium, e2e,
-          e2e-node, e2e-deno, checks-full, new-seeds, tenant-seeds, slow-links, lasting-faults, planted-bugs, crash-points]
+        part: [code, installs, servers, applications, proofs]
     env:
-      ARGUMENTS: --full ${{ matrix.step }}
-    timeout-minutes: 180
+      ARGUMENTS: --full ${{ matrix.part }}
+    timeout-minutes: 60
     runs-on: ubuntu-latest
     container: *debian
     steps: *steps

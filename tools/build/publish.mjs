@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { packPublished } from '../checks/src/pack-once.mjs';
 import { root } from '../checks/src/workspace.mjs';
+import { currentTree, reportOf } from '../ci/results.mjs';
 import { build } from '../run/nx.mjs';
 import { publishedManifest, publishedReadme, webAddressOf } from './published-form.mjs';
 
@@ -24,6 +25,7 @@ try {
 
 async function publish(options) {
   const source = readSource(options);
+  requireFullTests(options);
   runShown(process.execPath, [join(root, 'tools/checks/src/versions.mjs')], 'the versions differ');
   if (!options['no-build']) build();
   // A registry for the scope in the user's settings would otherwise win over `--registry`.
@@ -62,6 +64,15 @@ function readSource(options) {
   if (!options['allow-dirty'] && git('status', '--porcelain') !== '')
     throw new Error('the packages link to the last commit, so commit your changes first, or add --allow-dirty');
   return { address, commit: git('rev-parse', 'HEAD') };
+}
+
+function requireFullTests(options) {
+  const { text, isGreen } = reportOf(currentTree());
+  console.log(text);
+  if (isGreen) return;
+  const reason = 'every step of the full tests must be green. `npm run test:full` runs the other steps';
+  if (!options['dry-run']) throw new Error(reason);
+  console.log(`Without --dry-run, the release would stop here: ${reason}`);
 }
 
 /** The packages that the registry lacks. Throws if it has one of their versions from another commit. */

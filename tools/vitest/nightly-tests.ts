@@ -1,6 +1,6 @@
 /**
- * Long tests of parts that rarely change. `.ci/run` leaves them out, and keeps a quick test of each part. They run in
- * `npm run test:full`, in `npm run check` when their part has changed, and whenever the command line names them.
+ * Long tests of parts that rarely change. `.ci/run` has a quick test of each part, and a rotating share of these. They
+ * run in `npm run test:full`, in `npm run check` when their part has changed, and whenever the command line names them.
  */
 export const NIGHTLY_TESTS: readonly string[] = [
   // CI keeps playground and console.

@@ -6,7 +6,7 @@ const SLOWEST_FILES = 5;
 const OTHER_TIERS = `Other tiers (CONTRIBUTING.md):
   npm run check        adds types, linter, and the slow and end-to-end tests for the files that you have changed
   .ci/run              adds all slow and end-to-end tests, the simulator, Deno, browsers and an installation
-  npm run test:full    adds every test on every runtime, all planted bugs and crash points, and new seeds`;
+  npm run test:full    adds all nightly tests, all planted bugs and crash points, and new seeds`;
 
 /**
  * Ends a run with the skipped tests, the result of each project and one line of totals. With FLOTILLA_CI=1 it also

@@ -1,14 +1,14 @@
 // `npm run check`: the quickest checks first, then the long tests that the changed paths need. Stops at the first
 // failure.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { relative } from 'node:path';
 import { findChromium } from '../../proof/fleet/src/chromium.ts';
 import { Command } from 'commander';
 import { changedSince, hasHistory, isCommit } from './git.mjs';
+import { listTests, VITEST } from './list-tests.mjs';
 import { testsFor } from './tests-by-path.mjs';
 import { root } from './workspace.mjs';
 
-const VITEST = 'node_modules/vitest/vitest.mjs';
 const LONG_PROJECTS = ['slow', 'checks', ...(findChromium() === undefined ? [] : ['chromium']), 'e2e'];
 
 const program = new Command('npm run check --')
@@ -18,7 +18,7 @@ const program = new Command('npm run check --')
   .parse();
 const { since, list } = program.opts();
 
-const tests = longTests();
+const tests = listTests(LONG_PROJECTS, { isFull: process.env.FLOTILLA_FULL === '1', filter: ['.test.'] });
 const { chosen, uncovered } = testsFor(changedPaths(), [...new Set(tests.map(({ path }) => path))]);
 const byProject = Map.groupBy(tests, ({ project }) => project);
 
@@ -51,14 +51,6 @@ function changedPaths() {
   const paths = changedSince(base);
   console.log(`Files changed since ${base}: ${paths.length}`);
   return paths;
-}
-
-/** The test files that `npm test` does not run: { project, path }. */
-function longTests() {
-  // With a filter, the list includes the nightly tests.
-  const args = [VITEST, 'list', '.test.', '--filesOnly', ...LONG_PROJECTS.map((name) => `--project=${name}`), '--json'];
-  const files = JSON.parse(execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' }));
-  return files.map(({ file, projectName }) => ({ project: projectName, path: relative(root, file) }));
 }
 
 function step(title, command, ...args) {

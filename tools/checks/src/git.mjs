@@ -11,6 +11,16 @@ export const hasHistory = exists(join(root, '.git')) && isCommit('HEAD');
 /** The time of the last commit; undefined without a history. */
 export const commitTime = hasHistory ? git('log', '-1', '--format=%cI').trim() : undefined;
 
+/** The short id of the last commit, with a remark if files have changed since. */
+export function currentCommit() {
+  if (!hasHistory) return 'no commit';
+  return git('rev-parse', '--short=8', 'HEAD').trim() + (git('status', '--porcelain') === '' ? '' : ' with changes');
+}
+
+export function commitCount() {
+  return hasHistory ? Number(git('rev-list', '--count', 'HEAD')) : 0;
+}
+
 export function isCommit(name) {
   return spawnSync('git', ['cat-file', '-e', `${name}^{commit}`], { cwd: root }).status === 0;
 }

@@ -60,7 +60,7 @@ export const TESTS_BY_PATH = [
   ['deploy/**', [...server('kubernetes', 'monitoring', 'alerts'), ...checks('deployment-files')]],
   ['examples/deploy/**', checks('deployment-files')],
   ['tools/build/{publish,published-form}.mjs', checks('publish')],
-  ['{.ci,.github}/**', checks('ci')],
+  ['{.ci,.github,tools/ci}/**', checks('ci')],
 ];
 
 const PACKAGE = /^(packages|apps|examples|tools\/proof)\/[^/]+\//;

@@ -3,6 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, inject, test } from 'vitest';
 import { publishedReadme, webAddressOf } from '../../build/published-form.mjs';
+import { currentTree, saveResult } from '../../ci/results.mjs';
+import { FULL_STEPS } from '../../ci/steps.mjs';
 import { hasHistory } from '../src/git.mjs';
 import { loopbackRegistry } from '../src/loopback-registry.mjs';
 import { run, start } from '../src/processes.mjs';
@@ -12,8 +14,9 @@ import { exists, root } from '../src/workspace.mjs';
 const ADDRESS = 'https://git.example/team/flotilla';
 const packages = [inject('flotilla'), ...inject('scoped')];
 
-function release({ url }, origin, ...flags) {
-  const folder = emptyFolder();
+function release({ url }, origin, greenSteps = FULL_STEPS) {
+  const [folder, results, tree] = [emptyFolder(), emptyFolder(), currentTree()];
+  for (const step of greenSteps) saveResult(step, tree, { passed: true, seconds: 1 }, results);
   // `--registry` must win over both of these.
   const settings = `registry=${url}other/\n@flotilla:registry=${url}other/\n${url.slice('http:'.length)}:_authToken=test\n`;
   writeFileSync(join(folder, 'npmrc'), settings);
@@ -23,11 +26,12 @@ function release({ url }, origin, ...flags) {
     npm_config_globalconfig: join(folder, 'none'),
     npm_config_cache: folder,
     npm_config_update_notifier: 'false',
+    FLOTILLA_TEST_RESULTS: results,
     GIT_CONFIG_COUNT: '1',
     GIT_CONFIG_KEY_0: 'remote.origin.url',
     GIT_CONFIG_VALUE_0: origin,
   };
-  const args = ['tools/build/publish.mjs', '--registry', url, '--no-build', '--allow-dirty', ...flags];
+  const args = ['tools/build/publish.mjs', '--registry', url, '--no-build', '--allow-dirty'];
   return start(process.execPath, args, { cwd: root, env }).ended;
 }
 
@@ -55,6 +59,16 @@ test('a repository that is not on the web publishes nothing', async () => {
   expect(await release(registry, '/srv/flotilla')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('origin'),
+  });
+  expect(registry.published.size).toBe(0);
+});
+
+test('nothing is published while a step of the full tests is not green, and the table names the tested commits', async () => {
+  const registry = await loopbackRegistry();
+  expect(await release(registry, ADDRESS, FULL_STEPS.slice(1))).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(currentTree().commit),
+    stderr: expect.stringContaining('test:full'),
   });
   expect(registry.published.size).toBe(0);
 });

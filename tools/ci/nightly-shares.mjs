@@ -1,0 +1,64 @@
+// Divides what only the full tests run into shares of about equal length. Each run of CI adds one share.
+import { listTests } from '../checks/src/list-tests.mjs';
+import { read } from '../checks/src/workspace.mjs';
+import { PARTS } from './steps.mjs';
+
+export const SHARE_COUNT = 12;
+
+/** CI must give the same result every time, so its share draws no seed. */
+const SEED = 1;
+
+const PROJECTS = ['fast', 'slow', 'checks', 'e2e'];
+const FULL_PROJECTS = ['checks-full', 'e2e-deno'];
+
+/** A test file with one of these words has a long form. `ENGINES` lists the browsers. */
+const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
+
+/** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as one minute. */
+const MINUTES = [
+  ['soak.full', 10],
+  ['planted-bugs/dist', 8],
+  ['crash-points/dist', 3],
+  ['simulate/dist', 2],
+  ['test:deno', 4],
+  ['chromium', 2],
+  ['nemesis/e2e', 3],
+  ['fresh-clone', 5],
+  ['.slow.', 0.5],
+];
+
+/** Each job has a `name`, and either a `command`, or the `project` and `path` of a test file. */
+export function nightlyJobs() {
+  const nameOf = ({ project, path }) => `${project} ${path}`;
+  const usual = new Set(listTests(PROJECTS, { isFull: false }).map(nameOf));
+  const files = listTests([...PROJECTS, ...FULL_PROJECTS], { isFull: true })
+    .filter((file) => !usual.has(nameOf(file)) || LONG_FORM.test(read(file.path)))
+    .map((file) => ({ name: nameOf(file), ...file }));
+  const otherRuntimes = PARTS.code.filter(({ name }) => name === 'deno' || name === 'chromium');
+  const commands = [...otherRuntimes, ...PARTS.proofs].flatMap((step) => step.commands(SEED));
+  return [...files, ...commands.map((command) => ({ name: command.join(' '), command }))];
+}
+
+/** Gives each job, the longest first, to the shortest share. Returns { jobs, minutes } for each share. */
+export function sharesOf(jobs) {
+  const minutesOf = ({ name }) => MINUTES.find(([part]) => name.includes(part))?.[1] ?? 1;
+  const shares = Array.from({ length: SHARE_COUNT }, () => ({ jobs: [], minutes: 0 }));
+  for (const job of jobs.toSorted((a, b) => minutesOf(b) - minutesOf(a) || (a.name < b.name ? -1 : 1))) {
+    const shortest = shares.reduce((best, share) => (share.minutes < best.minutes ? share : best));
+    shortest.jobs.push(job);
+    shortest.minutes += minutesOf(job);
+  }
+  return shares;
+}
+
+/** The test files of one project run in one command. */
+export function commandsOf(jobs) {
+  const files = Map.groupBy(
+    jobs.filter(({ command }) => command === undefined),
+    ({ project }) => project,
+  );
+  return [
+    ...[...files].map(([project, own]) => ['vitest', 'run', '--project', project, ...own.map(({ path }) => path)]),
+    ...jobs.flatMap(({ command }) => (command === undefined ? [] : [command])),
+  ];
+}

@@ -71,4 +71,4 @@ export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js'
 export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';
 export { Semaphore } from './host/async/task-queues.js';
 export { storedClusterLevel } from './control-plane/bootstrap/node-catalog.js';
-export type { ClusterFacts } from './control-plane/node/node-options.js';
+export type { ProgramNeeds } from './control-plane/node/program-checks.js';

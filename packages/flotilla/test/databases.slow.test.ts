@@ -157,6 +157,25 @@ test('below level 9, a cluster of tenants refuses keys, locks and further machin
   expect(await failed.promise).toMatchObject({ code: 'InvalidConfig' });
 });
 
+test('below level 9, a member with further machines is also refused if its groups open before it meets the others', async () => {
+  const { stack, start, optionsOf } = await scene(2, 1);
+  const startOld = async () => stack.use(await replicateSqlite({ ...code, ...optionsOf(0), maxClusterLevel: 8 }));
+  const startNew = async () => {
+    const failed = Promise.withResolvers<unknown>();
+    const more = { machine: defineDatabase(code), machines: { cart }, existingCluster: true, onFailed: failed.resolve };
+    return { member: await start(1, more), failed: failed.promise };
+  };
+  const old = await startOld();
+  const first = await startNew();
+  await first.failed;
+  await Promise.all([first.member.stop(), old.stop()]);
+
+  const { member, failed } = await startNew();
+  await until('its data groups are open', () => member.node.status().groups.length === 3);
+  await startOld();
+  expect(await failed).toMatchObject({ code: 'InvalidConfig' });
+});
+
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {
   const { stack, optionsOf } = await scene(1);
   const first = stack.use(await replicateSqlite({ ...code, ...optionsOf(0) }));

@@ -146,7 +146,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     ...(backups && { backups: backups.report() }),
   });
   // The published options of a node leave it out.
-  const forFiles = { beforeDataGroup: files.beforeDataGroup };
+  const forFiles = { programNeeds: files };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint } = stack.use(
     await startKvNode({

@@ -4,7 +4,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
-import { type ClusterFacts, storedClusterLevel } from '@flotilla/cluster/internal';
+import { type ProgramNeeds, storedClusterLevel } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
@@ -20,7 +20,7 @@ import type { MemberDatabases } from './member-databases.js';
 type RunningDatabase = DatabaseOptions & { readonly runner: ReturnType<RunnerFactory> };
 
 /** The files of tenants on one member, and the threads for them. It does nothing until the member needs it. */
-export class MemberFiles {
+export class MemberFiles implements ProgramNeeds {
   /** A folder for files on their way. Each start empties it. Hard links need it on the disk of the tenants. */
   readonly scratch: string;
   readonly databases: ReadonlyMap<string, RunningDatabase>;
@@ -88,15 +88,18 @@ export class MemberFiles {
     return kind;
   }
 
+  /** A member with an empty folder meets the others only once it has joined. @throws {FlotillaError} InvalidConfig */
+  checkMemberLevel(level: number): void {
+    if (this.#needsNewestLevel) checkUpgraded(level);
+  }
+
   /** @throws {FlotillaError} InvalidConfig, StorageFailed */
-  readonly beforeDataGroup = (cluster: ClusterFacts): void => {
-    // A member with an empty folder meets the others only once it has joined.
-    if (this.#needsNewestLevel) checkUpgraded(cluster.lowestLevel());
+  beforeDataGroup(cluster: { readonly hasDatabases: boolean }): void {
     if (this.kept !== undefined || !cluster.hasDatabases) return;
     if (!this.#hasFolder) throw invalidConfig('storage', 'this cluster has databases, whose files need a folder');
     this.#emptyScratch();
     this.#keep(false);
-  };
+  }
 
   /** Call it once the node listens. */
   opened(gateway: Pick<Gateway, 'client'>): void {

@@ -31,6 +31,7 @@ import { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
 import { type DataPlaneOptions, newDataPlane } from './data-plane.js';
 import { answerRequests } from './member-handlers.js';
+import { ProgramChecks } from './program-checks.js';
 import { VshardRequests } from './vshard-requests.js';
 
 /** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
@@ -82,6 +83,7 @@ export class ClusterMember {
   readonly #options: ClusterMemberOptions;
   readonly #metadataSaves: MetadataSaves;
   readonly #pulls: MetadataPulls;
+  readonly #programChecks: ProgramChecks;
   readonly #expiry: SessionExpiry;
   readonly #generationKeeper: GenerationKeeper;
   readonly #abort = new AbortController();
@@ -112,7 +114,8 @@ export class ClusterMember {
       levelMax: config.maxClusterLevel,
       stopping,
     });
-    const data = newDataPlane(options, peers);
+    this.#programChecks = new ProgramChecks({ needs: options.programNeeds, peers, failed: options.failed });
+    const data = newDataPlane(options, peers, this.#programChecks);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     this.generations = new KnownGenerations({ groups, peers, view });
@@ -349,6 +352,7 @@ export class ClusterMember {
   peerConnected(node: number, hostEpoch: number): void {
     this.liveness.connected(node, hostEpoch);
     this.control.peerConnected(node);
+    this.#programChecks.peerConnected(node);
   }
 
   // Status

@@ -18,28 +18,27 @@ import { mayVote } from '../placement/replica-keeper.js';
 import { RestartFence } from '../repair/restart-fence.js';
 import type { ControlPlaneOptions } from './control-plane.js';
 import type { ResolvedNodeOptions } from './node-options.js';
+import type { ProgramChecks, ProgramNeeds } from './program-checks.js';
 
 /** Options for `newDataPlane`. */
 export interface DataPlaneOptions
   extends
-    Pick<
-      ResolvedNodeOptions,
-      'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace' | 'beforeDataGroup'
-    >,
+    Pick<ResolvedNodeOptions, 'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
     Pick<ControlPlaneOptions, 'runtime' | 'config' | 'view' | 'incarnation' | 'onEvent'> {
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;
   readonly requests: PeerRequests;
   readonly log: LogEngine;
+  readonly programNeeds?: ProgramNeeds | undefined;
   /** This node must stop: the cluster removed it, or its disk failed. */
   readonly failed: (error: FlotillaError) => void;
 }
 
 /** Makes the loop that replicates the groups of a member, from the settings of its node. */
-export function newDataPlane(options: DataPlaneOptions, peers: Peers): RaftLoop {
+export function newDataPlane(options: DataPlaneOptions, peers: Peers, checks: ProgramChecks): RaftLoop {
   const { runtime, config, links, epoch, view, log, snapshots, onEvent } = options;
   return new RaftLoop({
-    groups: newHostedGroups(options, peers),
+    groups: newHostedGroups(options, peers, checks),
     log,
     snapshots,
     machineFolders: options.machineFolders,
@@ -56,7 +55,7 @@ export function newDataPlane(options: DataPlaneOptions, peers: Peers): RaftLoop 
   });
 }
 
-function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups {
+function newHostedGroups(options: DataPlaneOptions, peers: Peers, checks: ProgramChecks): HostedGroups {
   const { runtime, config, view, trace } = options;
   const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
   return new HostedGroups({
@@ -68,10 +67,7 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups 
           user: options.metadataStateMachine?.(),
           listener: (state) => view.offer(state),
         });
-      options.beforeDataGroup?.({
-        hasDatabases: view.state.hasDatabases,
-        lowestLevel: () => Math.min(...peers.all().map(({ id }) => peers.understoodLevelOf(id) ?? Infinity)),
-      });
+      checks.beforeDataGroup(view.state.hasDatabases);
       return options.stateMachine(group);
     },
     timing: {

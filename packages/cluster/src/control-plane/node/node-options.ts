@@ -9,6 +9,7 @@ import type { StateMachine } from '../../host/state-machine.js';
 import type { ClusterNodeConfig } from '../config/cluster-config.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer-parts.js';
+import type { ProgramNeeds } from './program-checks.js';
 
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {
@@ -47,15 +48,8 @@ export interface ClusterNodeOptions {
   readonly observers?: readonly GroupObserver[];
   /** Receives the trace events of all groups, for tests and tools. */
   readonly trace?: GroupTraceSink;
-  /** Called before `stateMachine`, which may have to keep files. What it throws keeps the group closed. @internal */
-  readonly beforeDataGroup?: ((cluster: ClusterFacts) => void) | undefined;
-}
-
-/** What decides whether a member may open a data group, and whether that keeps files. */
-export interface ClusterFacts {
-  readonly hasDatabases: boolean;
-  /** The highest level that all other members understand, as far as they have said. */
-  readonly lowestLevel: () => number;
+  /** @internal */
+  readonly programNeeds?: ProgramNeeds | undefined;
 }
 
 /** The options of a node with defaults, and with its storage as log, snapshots and catalog. */

@@ -173,8 +173,8 @@ export function extensibleOf(groups: KvGroups): {
 }
 
 /** What a node that runs typed machines adds to its status. */
-export function machineStatus({ calls }: KvGroups): { readonly machines?: MachinesReport } {
-  const machines = calls?.report?.();
+export function machineStatus(groups: KvGroups): { readonly machines?: MachinesReport } {
+  const machines = groups.calls?.report?.();
   return machines === undefined ? {} : { machines };
 }
 

@@ -33,7 +33,14 @@ export type Observation =
       readonly groups: readonly RecoveredGroup[];
     }
   /** A batch was handed to the log, or is durable. */
-  | { readonly kind: 'append' | 'durable'; readonly node: string; readonly life: number; readonly batch: LogBatch }
+  | {
+      readonly kind: 'append' | 'durable';
+      readonly node: string;
+      readonly life: number;
+      readonly batch: LogBatch;
+      /** The groups whose compaction in this batch saves room on the disk, and leaves the entries in memory. */
+      readonly shortLogs?: readonly number[];
+    }
   /** The state machine applied commands, and returned a result for each. */
   | {
       readonly kind: 'applied';

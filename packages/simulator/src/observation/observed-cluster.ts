@@ -262,7 +262,7 @@ export class ObservedCluster {
     disks.set(nodeId, image);
   }
 
-  #submitted({ node, batch }: ObservationOf<'append' | 'durable'>): void {
+  #submitted({ node, batch, shortLogs = [] }: ObservationOf<'append' | 'durable'>): void {
     const computer = this.#computer(node);
     // A batch is submitted again after a full disk.
     if (computer.inFlight.includes(batch)) computer.inFlight = computer.inFlight.filter((other) => other !== batch);
@@ -277,7 +277,8 @@ export class ObservedCluster {
       if (write.snapshotMark !== undefined) {
         replica.snapshotIndex = Math.max(replica.snapshotIndex, write.snapshotMark.index);
       }
-      if (write.compactTo !== undefined) replica.log.compact(Math.min(write.compactTo, replica.log.lastIndex));
+      if (write.compactTo !== undefined && !shortLogs.includes(write.group))
+        replica.log.compact(Math.min(write.compactTo, replica.log.lastIndex));
     }
   }
 

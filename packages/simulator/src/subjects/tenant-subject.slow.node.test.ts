@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { drawPlan, type Fault, INVARIANTS, Simulation } from '../index.js';
+import { defineInvariant } from '../invariants/define-invariant.js';
 import { simulate, type SimulateOptions } from '../simulate.js';
 import { JOURNAL } from '../tenants/journal-database.js';
 import { tenantSubject } from './tenant-subject.js';
@@ -18,6 +20,7 @@ const MIXES = [
   ['replace', 'power-cut', 'full-disk'],
 ];
 const MAX_SEEDS = 12;
+const FIRST_ACTION = { number: 0, atMs: 0, target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: 0 } as const;
 
 test.for(MIXES.map((faults) => ({ faults })))('tenants stay linearizable and equal through $faults', async (mix) => {
   const subject = await tenantSubject();
@@ -43,4 +46,32 @@ test('a seed repeats its trace, also when members restart with a release that ha
     return hash;
   };
   expect(await hashOfRun()).toBe(await hashOfRun());
+});
+
+test('a leader with little room on its disk keeps entries in memory that its stored log has dropped', async () => {
+  const fillLeader: Fault = {
+    kind: 'fill-leader',
+    family: 'disk',
+    everyMs: 1,
+    draw: () => FIRST_ACTION,
+    inject: async (cluster) => cluster.leader(1)?.disk.trouble({ holder: 0, capacityBytes: 250 * 1_048_576 }),
+  };
+  let entriesOnlyInMemory = 0;
+  const measure = defineInvariant('measure', ({ on }) => {
+    on('polled', ({ figures }, { computer }) => {
+      const inMemory = figures.loads.find(({ group }) => group === 1)?.logEntries ?? 0;
+      const stored = computer?.disk.get(1)?.log;
+      if (stored === undefined || stored.baseIndex === 0) return;
+      const lastIndex = computer?.replicas.get(1)?.log.lastIndex ?? 0;
+      entriesOnlyInMemory = Math.max(entriesOnlyInMemory, stored.baseIndex - (lastIndex - inMemory));
+    });
+  });
+  const config = { numGroups: 1, compaction: { entries: 400 } };
+  const plan = drawPlan(1, [], { ...PLAN, nodes: 3, faultsMs: 10_000, config, workload: { clients: 3, pauseMs: 50 } });
+  const simulation = new Simulation(
+    { ...plan, drawn: 1, actions: [{ ...FIRST_ACTION, kind: fillLeader.kind }] },
+    { subject: await tenantSubject(), faults: [fillLeader], invariants: () => [...INVARIANTS(), measure()] },
+  );
+  expect((await simulation.run()).violation).toBeUndefined();
+  expect(entriesOnlyInMemory).toBeGreaterThan(0);
 });

@@ -1,5 +1,6 @@
 import type { Durability, LogBatch, LogEngine, LogEngineStats, LogScrubber, RecoveredGroup } from '@flotilla/storage';
 import type { Observer } from '../observation/observation.js';
+import type { ShortLogs } from './short-logs.js';
 
 /** The log of one process. It reports each append, and when it becomes durable, to an observer. */
 export class ObservedLog implements LogEngine {
@@ -8,12 +9,14 @@ export class ObservedLog implements LogEngine {
   readonly #observer: Observer;
   readonly #node: string;
   readonly #life: number;
+  readonly #shortLogs: ShortLogs;
 
-  constructor(engine: LogEngine, observer: Observer, node: string, life: number) {
+  constructor(engine: LogEngine, observer: Observer, node: string, life: number, shortLogs: ShortLogs) {
     this.#engine = engine;
     this.#observer = observer;
     this.#node = node;
     this.#life = life;
+    this.#shortLogs = shortLogs;
     if (engine.readEntries !== undefined) this.readEntries = engine.readEntries.bind(engine);
   }
 
@@ -28,7 +31,8 @@ export class ObservedLog implements LogEngine {
   }
 
   append(batch: LogBatch): Promise<void> {
-    this.#observer.observe({ kind: 'append', node: this.#node, life: this.#life, batch });
+    const shortLogs = this.#shortLogs.groupsIn(batch);
+    this.#observer.observe({ kind: 'append', node: this.#node, life: this.#life, batch, shortLogs });
     const done = this.#engine.append(batch);
     done.then(
       () => this.#observer.observe({ kind: 'durable', node: this.#node, life: this.#life, batch }),

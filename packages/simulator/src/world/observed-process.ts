@@ -15,6 +15,7 @@ import type { Application, ApplicationInstance } from './application.js';
 import { simulatedMachineFolders, simulatedUsage } from './machine-folders.js';
 import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';
+import { ShortLogs } from './short-logs.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
 export interface ObservedProcessOptions {
@@ -84,8 +85,9 @@ export class ObservedProcess {
     const instance = application.open({ node: name, runtime, files, disk });
     this.#instance = instance;
     if (this.#hasEnded) instance.end?.();
+    const shortLogs = new ShortLogs();
     const log = async (worker: number): Promise<ObservedLog> =>
-      new ObservedLog(await storage.log(worker), this.#observer, name, this.number);
+      new ObservedLog(await storage.log(worker), this.#observer, name, this.number, shortLogs);
     const measured = application.measuresDisks === true && { usage: async () => simulatedUsage(files) };
     const options: ClusterNodeOptions = {
       config,
@@ -96,7 +98,7 @@ export class ObservedProcess {
       runtime,
       stateMachine: (group) =>
         observeStateMachine(
-          instance.stateMachine(group),
+          shortLogs.watch(group, instance.stateMachine(group)),
           () => this.#replica(group),
           this.#observer,
           (error) => this.#failed(toFlotillaError(error)),

@@ -1,4 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
+export { FAILING_RELEASE } from './deploys/releases.js';
 export { ElectionCluster } from './elections/election-cluster.js';
 export { THESIS_FIGURES } from './elections/election-setup.js';
 export { measureElections } from './elections/election-times.js';

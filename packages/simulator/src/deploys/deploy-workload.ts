@@ -40,10 +40,11 @@ export class DeployWorkload implements Workload {
   #isStopped = false;
   #failure: Error | undefined;
 
-  constructor(context: WorkloadContext, members: TenantMembers) {
+  /** @param releases What the operator deploys, in this order (default: every kind of change, shuffled) */
+  constructor(context: WorkloadContext, members: TenantMembers, releases?: readonly Release[]) {
     this.#context = context;
     this.#members = members;
-    this.#releases = drawReleases(context.prng.fork('releases'));
+    this.#releases = releases ?? drawReleases(context.prng.fork('releases'));
     this.rollout = new Rollout(context.cluster, members.processes);
   }
 

@@ -62,6 +62,11 @@ const FIRST: Source = {
   select,
 };
 const EDITED_INDEX = 'CREATE INDEX IF NOT EXISTS by_id ON entries (id);';
+const FAILING_MIGRATION: Change = {
+  name: 'failing migration',
+  isBad: true,
+  apply: adding([], { name: 'harmless', sql: '' }, { name: 'rank', sql: 'ALTER TABLE entries ADD rank NOT NULL;' }),
+};
 
 /** The changes of one list follow each other. The lists come in any order. */
 const CHANGES: readonly (readonly Change[])[] = [
@@ -69,13 +74,7 @@ const CHANGES: readonly (readonly Change[])[] = [
   [{ name: 'property', apply: adding(['color'], { name: 'color', sql: 'ALTER TABLE entries ADD color;' }) }],
   [{ name: 'command', apply: adding(['tag']) }],
   [{ name: 'code', apply: (source) => ({ ...source, select: selectInSteps }) }],
-  [
-    {
-      name: 'failing migration',
-      isBad: true,
-      apply: adding([], { name: 'harmless', sql: '' }, { name: 'rank', sql: 'ALTER TABLE entries ADD rank NOT NULL;' }),
-    },
-  ],
+  [FAILING_MIGRATION],
   [
     {
       name: 'late merge',
@@ -105,6 +104,9 @@ const CHANGES: readonly (readonly Change[])[] = [
 
 /** The release with which a cluster starts. */
 export const FIRST_RELEASE: Release = releaseOf(FIRST, { name: 'first' });
+
+/** The first release with a migration that fails on every tenant that has entries. */
+export const FAILING_RELEASE: Release = releaseOf(FAILING_MIGRATION.apply(FIRST), FAILING_MIGRATION);
 
 /** The releases that follow the first. None builds on a bad one. */
 export function drawReleases(prng: Prng): Release[] {

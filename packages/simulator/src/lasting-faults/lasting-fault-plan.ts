@@ -43,6 +43,8 @@ export interface LastingFault {
   readonly kind: LastingFaultKind;
   /** The name of a computer. */
   readonly computer: string;
+  /** Whether a fault of one group hits a group that the computer leads (default: any group that it holds). */
+  readonly isLed?: boolean;
   /** The time since the fault before it, in virtual ms. */
   readonly afterMs: number;
 }

@@ -34,10 +34,12 @@ export class LastingFaults {
     this.#prng = new Prng(`${seed}/targets`);
   }
 
-  inject({ kind, computer }: LastingFault): void {
+  inject({ kind, computer, isLed = false }: LastingFault): void {
     const cluster = this.#cluster;
     const node = cluster.node(computer);
-    const held = (node.running?.groupStatuses() ?? []).map(({ group }) => group).filter((id) => id !== METADATA_GROUP);
+    const held = (node.running?.groupStatuses() ?? [])
+      .filter(({ group, role }) => group !== METADATA_GROUP && (!isLed || role === 'leader'))
+      .map(({ group }) => group);
     const group = this.#prng.pick(held.length > 0 ? held : [1]);
     switch (kind) {
       case 'dead-server':

@@ -1,15 +1,16 @@
 import { DeployWorkload } from '../deploys/deploy-workload.js';
 import { MistakeWorkload } from '../deploys/mistake-workload.js';
+import type { Release } from '../deploys/releases.js';
 import type { Subject } from './subject.js';
 import { tenantSubject } from './tenant-subject.js';
 
 /** Members with tenants, which get one release after another. It needs Node or Deno. */
-export function deploySubject(): Promise<Subject> {
+export function deploySubject(releases?: readonly Release[]): Promise<Subject> {
   // A run creates its workload before it starts a process.
   let workload: DeployWorkload;
   return tenantSubject({
     releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
-    workload: (context, members) => (workload = new DeployWorkload(context, members)),
+    workload: (context, members) => (workload = new DeployWorkload(context, members, releases)),
   });
 }
 

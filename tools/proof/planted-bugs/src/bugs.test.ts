@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { applyPatches, PatchDoesNotApply } from './planted-bug.js';
+import { applyPatches, PatchDoesNotApply, type PlantedBug } from './planted-bug.js';
 import { ALL_BUGS, parseBugs } from './read-bugs.js';
 import { SCENARIO_NAMES } from './suite/scenarios/play-scenario.js';
 
@@ -32,6 +32,12 @@ describe('every planted bug', () => {
         name,
       ).toBe(true);
     }
+  });
+
+  test('names at most one of a scenario, crash points and faults, since only one is tried', () => {
+    const ways = ({ scenario, crashPoints, faults }: PlantedBug): number =>
+      [scenario, crashPoints, faults].filter((way) => way !== undefined).length;
+    expect(ALL_BUGS.filter((bug) => ways(bug) > 1).map(({ name }) => name)).toEqual([]);
   });
 
   test('names a scenario that exists, if any', () => {

@@ -61,12 +61,13 @@ describe('the suite', { timeout: 600_000 }, () => {
     expect(await context.control.run(task)).toMatchObject({ kind: 'clean' });
   });
 
-  test('reports a stale scenario if only a random run finds the bug', async () => {
+  test('fails without a random run if the scenario of a bug misses it', async () => {
     const bug = { ...bugNamed('catalog-renamed-before-sync'), scenario: 'even-halves' };
     const found = await search(bug, { from: 1, seeds: 20 }, context);
     expect(passes(found)).toBe(false);
-    expect(tableRow(found)).toContain('STALE: not found by its scenario even-halves');
-    expect(tableEnd([found])).toBe('1 found, 0 missed, 1 stale');
+    expect(found.result).toMatchObject({ kind: 'clean', seeds: 0 });
+    expect(tableRow(found)).toContain('even-halves');
+    expect(tableEnd([found])).toBe('0 found, 1 missed');
   });
 
   test('refuses a bundle that does not contain the patched file', async () => {

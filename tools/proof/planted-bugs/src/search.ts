@@ -25,37 +25,33 @@ export interface SearchContext {
   readonly control: Pick<Control, 'run' | 'runCrashPoints'>;
 }
 
-/** One way to search. */
-interface Attempt {
-  /** Set if the bug names this way, which must then find it. */
-  readonly hint?: string;
-  readonly run: () => Promise<HuntResult>;
-}
-
-/** Searches for a bug: with its scenario, its crash points, the faults that trigger it, and then with all faults. */
+/**
+ * Searches for a bug with the scenario or the crash points that it names, which must find it. Any other bug gets random
+ * runs.
+ */
 export async function search(bug: PlantedBug, limits: SearchLimits, context: SearchContext): Promise<BugResult> {
+  const { scenario, crashPoints } = bug;
+  if (crashPoints !== undefined) return { bug, result: await crashPointRuns(bug, crashPoints, context) };
   const bundle = join(context.folder, `${bug.name}.mjs`);
   await bundleSuite({ root: context.root, entry: SUITE_ENTRY, outfile: bundle, bug });
-  const stale: string[] = [];
-  let result: HuntResult = { kind: 'clean', seeds: 0, seconds: 0 };
-  for (const { hint, run } of attempts(bug, bundle, limits, context)) {
-    const next = await run();
-    result = { ...next, seeds: result.seeds + next.seeds, seconds: result.seconds + next.seconds };
-    if (result.kind !== 'clean') break;
-    if (hint !== undefined) stale.push(hint);
-  }
+  const result = await (scenario === undefined
+    ? focusedThenAllFaults(bundle, bug.faults, limits, context)
+    : scenarioRun(bundle, scenario));
   await rm(bundle);
-  return { bug, result, stale };
+  return { bug, result };
 }
 
-function* attempts(bug: PlantedBug, bundle: string, limits: SearchLimits, context: SearchContext): Generator<Attempt> {
-  const { scenario, crashPoints, faults } = bug;
-  if (scenario !== undefined) yield { hint: `scenario ${scenario}`, run: () => scenarioRun(bundle, scenario) };
-  if (crashPoints !== undefined) {
-    yield { hint: `crash points (${crashPoints})`, run: () => crashPointRuns(bug, crashPoints, context) };
-  }
-  if (faults !== undefined) yield { run: () => randomRuns(bundle, faults, limits, context) };
-  yield { run: () => randomRuns(bundle, [], limits, context) };
+async function focusedThenAllFaults(
+  bundle: string,
+  faults: readonly string[] | undefined,
+  limits: SearchLimits,
+  context: SearchContext,
+): Promise<HuntResult> {
+  if (faults === undefined) return await randomRuns(bundle, [], limits, context);
+  const focused = await randomRuns(bundle, faults, limits, context);
+  if (focused.kind !== 'clean') return focused;
+  const all = await randomRuns(bundle, [], limits, context);
+  return { ...all, seeds: focused.seeds + all.seeds, seconds: focused.seconds + all.seconds };
 }
 
 /** A history that the checker could not decide does not show a bug. */

@@ -5,8 +5,6 @@ import type { PlantedBug } from './planted-bug.js';
 export interface BugResult {
   readonly bug: PlantedBug;
   readonly result: HuntResult;
-  /** The searches that the bug names but that did not find it, such as `scenario figure-8`. */
-  readonly stale: readonly string[];
 }
 
 const COLUMNS = [
@@ -22,11 +20,13 @@ export function tableHead(): string {
 }
 
 /** The row of a bug, and below it what went wrong. */
-export function tableRow({ bug, result, stale }: BugResult): string {
+export function tableRow({ bug, result }: BugResult): string {
   const found = result.kind === 'found' ? foundBy(result) : result.kind === 'clean' ? 'MISSED' : 'NO VERDICT';
   return [
     row([bug.name, bug.area, found, String(result.seeds), result.seconds.toFixed(1)]),
-    ...stale.map((hint) => `    STALE: not found by its ${hint}`),
+    ...(result.kind === 'clean' && bug.scenario !== undefined
+      ? [`    its scenario ${bug.scenario} no longer shows it`]
+      : []),
     ...(result.kind === 'stopped' ? [`    ${result.message}`] : []),
   ].join('\n');
 }
@@ -34,18 +34,15 @@ export function tableRow({ bug, result, stale }: BugResult): string {
 /** The summary. */
 export function tableEnd(results: readonly BugResult[]): string {
   const count = (kind: HuntResult['kind']): number => results.filter(({ result }) => result.kind === kind).length;
-  const stale = results.filter((result) => result.stale.length > 0).length;
   return [
     `${count('found')} found`,
     `${count('clean')} missed`,
     ...(count('stopped') === 0 ? [] : [`${count('stopped')} without a verdict`]),
-    ...(stale === 0 ? [] : [`${stale} stale`]),
   ].join(', ');
 }
 
-/** Whether the bug was found, by the search that it names. */
-export function passes({ result, stale }: BugResult): boolean {
-  return result.kind === 'found' && stale.length === 0;
+export function passes({ result }: BugResult): boolean {
+  return result.kind === 'found';
 }
 
 function foundBy({ part, by }: HuntResult & { readonly kind: 'found' }): string {

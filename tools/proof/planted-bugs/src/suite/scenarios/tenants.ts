@@ -1,16 +1,12 @@
-import { databaseSubject, deploySubject, tenantSubject } from '@flotilla/simulator/internal';
-import type { Scenario, Scenarios } from './scenario.js';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { databaseSubject, deploySubject, FAILING_RELEASE, tenantSubject } from '@flotilla/simulator/internal';
+import { leads, statusOf } from './scenario-run.js';
+import type { Scenarios } from './scenario.js';
 
-/** The subject's own operator deploys the releases. No fault is needed. */
-const RELEASES: Scenario = {
-  subject: deploySubject,
-  faultsMs: 25_000,
-  config: { numGroups: 2, compaction: { entries: 200 } },
-  play: () => Promise.resolve(),
-};
+const BAD_DEPLOYS = 3;
 
-// These races depend on the random pauses of runs, and not every seed has them. If a change of timing makes one of
-// these scenarios stale, try other seeds first.
+// The scenarios that name a seed depend on the random pauses of runs, and not every seed has their races. If one of
+// them misses its bug after a change of timing, try other seeds first.
 export const TENANT_SCENARIOS: Scenarios = {
   // A leader comes back while its runs are still under way, and with connections that have missed changes. Then it
   // stays, so that commands are quick, and followers run stale queries on files that change.
@@ -37,7 +33,32 @@ export const TENANT_SCENARIOS: Scenarios = {
     workload: { clients: 3, pauseMs: 50 },
     play: () => Promise.resolve(),
   },
-  'tenants-get-releases': { ...RELEASES, seed: 4 },
-  // A member that has just refused its release still leads a group, and gets the calls of the others.
-  'leader-refuses-its-release': { ...RELEASES, seed: 15 },
+  // The subject's own operator deploys the releases. No fault is needed.
+  'tenants-get-releases': {
+    subject: deploySubject,
+    seed: 4,
+    faultsMs: 25_000,
+    config: { numGroups: 2, compaction: { entries: 200 } },
+    play: () => Promise.resolve(),
+  },
+  // The operator restarts one member after another with a bad release, and takes it back. Each restarted member is made
+  // the leader at once, so it gets the calls of the others before it has asked for their releases.
+  'leader-refuses-its-release': {
+    subject: () => deploySubject(Array.from({ length: BAD_DEPLOYS }, () => FAILING_RELEASE)),
+    faultsMs: 12_000,
+    async play(run) {
+      const lives = new Map(run.computers.map((computer) => [computer, computer.life]));
+      const restarted = () => run.computers.find((computer) => computer.life !== lives.get(computer));
+      while (await run.until(3_000, () => restarted() !== undefined)) {
+        const member = restarted() as SimulatedNode;
+        lives.set(member, member.life);
+        await run.until(1_000, () => statusOf(member) !== undefined);
+        for (let waitedMs = 0; waitedMs < 1_000; waitedMs += 20) {
+          const leader = run.computers.find(leads);
+          if (leader !== undefined && leader !== member) run.transfer(leader, member);
+          await run.wait(20);
+        }
+      }
+    },
+  },
 };

@@ -40,6 +40,7 @@ import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-
 import { PROPOSE_TO_GROUP } from '../src/standalone/leader-requests.js';
 import { EXCHANGE_ROSTERS } from '../src/standalone/member-probe.js';
 import { CHANGE_MEMBERS } from '../src/standalone/member-steps.js';
+import { LIST_REPLICAS } from '../src/standalone/peer-replicas.js';
 import * as requests from '../src/control-plane/control/member-requests.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T | undefined) {
@@ -240,6 +241,8 @@ const GOLDEN = [
     { add: { id: 3, address: 'a' }, remove: 1, isRepeat: true },
     '01030161010101',
   ),
+  message('wanted replica', LIST_REPLICAS.question, 7, '0107'),
+  message('replicas', LIST_REPLICAS.answer, [{ group: 7, founders: [1], members: [1, 2] }], '01070101020102'),
   message('call to a group', CALL_GROUP.question, { group: 1, vshard: 2, body: bytes }, '0102020708'),
   message('proposal to group 0', requests.METADATA_PROPOSE.question, bytes, '020708'),
   message('answer of group 0', requests.METADATA_PROPOSE.answer, { index: 2, term: 3, result: bytes }, '0203020708'),

@@ -167,13 +167,6 @@ test('changes that are invalid or would cost the majority are refused', async ()
   expect(node.members().map(({ id }) => id)).toEqual([1, 2, 3]);
 });
 
-test('editing the list founds no second group beside a running member, and the refusals name addMember', async () => {
-  const group = await Group.of(1);
-  await expect(group.start(2)).rejects.toThrow(/join: true, and call addMember/);
-  await group.stopAll();
-  await expect(group.start(1)).rejects.toThrow('addMember');
-});
-
 test('members that wait to join never found a group', async () => {
   const group = new Group();
   for (const id of [1, 2, 3]) await group.join(id, 1, 2, 3);

@@ -1,44 +1,14 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
-import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
+import type { MultiRaft } from '../src/index.js';
 import { BUSY_SENDS, SEND_DELAY_MS } from '../src/host/raft-loop/delayed-send.js';
-import { membersOf, StaticCluster } from './world/raft-nodes.js';
-import { RecordingMachine } from './world/recording-machine.js';
-
-/** `MultiRaft` nodes that record the commands that they apply. */
-class Fleet extends StaticCluster<MultiRaft> {
-  readonly #stateMachines = new Map<string, RecordingMachine>();
-
-  start(id: number, members: readonly number[], options: Partial<MultiRaftOptions> = {}): Promise<MultiRaft> {
-    const stateMachine = (group: number): RecordingMachine => {
-      const machine = new RecordingMachine();
-      this.#stateMachines.set(`${id}/${group}`, machine);
-      return machine;
-    };
-    return this.run(
-      id,
-      ({ runtime, storage, transport }) =>
-        new MultiRaft({
-          id,
-          members: membersOf(...members),
-          storage,
-          transports: [transport],
-          stateMachine,
-          runtime,
-          ...options,
-        }),
-    );
-  }
-
-  texts(id: number, group: number): readonly string[] {
-    return this.#stateMachines.get(`${id}/${group}`)?.texts ?? [];
-  }
-}
+import { MultiRaftNodes } from './world/multi-raft-nodes.js';
+import { membersOf } from './world/raft-nodes.js';
 
 describe('MultiRaft: many groups, placed by the caller', () => {
   test('commands from any node reach the leader of each group, and a restart reopens the groups', async () => {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     const groups = [1, 2, 3, 4, 5];
     for (const id of [1, 2, 3]) await fleet.start(id, [1, 2, 3]);
     for (const { node } of fleet.running) {
@@ -61,7 +31,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
   });
 
   test('a replica moves: the new one joins as a learner, and one conf change promotes it and removes the old one', async () => {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     for (const id of [1, 2, 3]) await fleet.start(id, [1, 2, 3]);
     for (const { node } of fleet.running) await fleet.settle(node.addGroup(7, [1, 2, 3]));
     await fleet.settle(fleet.node(1).node.propose(7, utf8Encode('before')));
@@ -84,7 +54,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
   });
 
   test('a proposal waits for a leader, and fails definitely if none is elected', async () => {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     const node = await fleet.start(1, [1, 2, 3]);
     await fleet.settle(node.addGroup(1, [1, 2, 3]));
     const alone = await fleet.settle(
@@ -98,7 +68,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
   });
 
   test('commands go to the group of a vShard', async () => {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     const node = await fleet.start(1, [1], {
       groupOfVshard: (vshard) => (vshard < 512 ? 1 + (vshard % 2) : undefined),
     });
@@ -109,7 +79,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
   });
 
   test('invalid arguments and calls in the wrong state are rejected at once', async () => {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     const node = await fleet.start(1, [1, 2]);
     await expect(node.addGroup(1, [2])).rejects.toMatchObject({ code: 'InvalidArgument' });
     await expect(node.addGroup(1.5, [1])).rejects.toThrow('must be an integer ≥ 0, got 1.5');
@@ -127,7 +97,7 @@ describe('MultiRaft: a group of three', () => {
   const command = utf8Encode('x');
 
   async function elected() {
-    const fleet = new Fleet(8);
+    const fleet = new MultiRaftNodes(8);
     for (const id of [1, 2, 3]) await fleet.settle((await fleet.start(id, [1, 2, 3])).addGroup(1, [1, 2, 3]));
     await fleet.settle(fleet.node(1).node.propose(1, command));
     const leader = fleet.node(await fleet.node(1).node.whenLeader(1)).node;

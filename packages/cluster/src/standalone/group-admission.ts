@@ -9,7 +9,7 @@ import { clusterIdFromText, clusterIdOf } from './members.js';
 /** Wait between two rounds of probes (ms). */
 export const PROBE_PAUSE_MS = 200;
 /** How long a member whose list has news asks the others, which may be starting too (ms). */
-const CONFIRM_MS = 2_000;
+export const CONFIRM_MS = 2_000;
 
 /** The options of a RaftNode that say which group it belongs to. */
 export interface Applicant extends Prober {
@@ -36,8 +36,8 @@ export async function rosterToFound(applicant: Applicant): Promise<Roster> {
     if (roster.founders.join() === own.founders.join()) continue;
     refuseOption(
       'members',
-      `member ${id} runs in a group that was founded by ${roster.founders.join(', ')}, and this empty folder would ` +
-        'found another. To add this member to that group, start it with join: true, and call addMember on a member',
+      `${secondGroup(id, roster.founders)}. To add this member to that group, start it with join: true, and call ` +
+        'addMember on a member',
     );
   }
   return own;
@@ -93,10 +93,23 @@ export async function rosterToRestart(applicant: Applicant, stored: Roster): Pro
   if (explainsList(roster)) return roster;
   return refuseOption(
     'members',
-    `the folder belongs to a group with the members ${membersIn(roster).join(', ')}, and ${given.join(', ')} were ` +
-      'given. Other members would lose acknowledged commands. Start with the same ids as before (addresses may ' +
-      'change), then call addMember, removeMember or replaceMember. A new member starts with an empty folder and join: true',
+    `${editedList(membersIn(roster), given)}. Start with the same ids as before (addresses may change), then call ` +
+      'addMember, removeMember or replaceMember. A new member starts with an empty folder and join: true',
   );
+}
+
+/** Why a used folder refuses a list of members. */
+export function editedList(members: readonly number[], given: readonly number[]): string {
+  return (
+    `the folder belongs to a group with the members ${members.join(', ')}, and ${given.join(', ')} were given. ` +
+    'Other members would lose acknowledged commands'
+  );
+}
+
+/** Why an empty folder founds no group. @param founders Undefined if `member` does not know them */
+export function secondGroup(member: number, founders: readonly number[] | undefined): string {
+  const by = founders?.join(', ') ?? 'other members';
+  return `member ${member} runs in a group that was founded by ${by}, and this empty folder would found another`;
 }
 
 function checkFits({ id, exactlyOnce }: Applicant, { removed, hasSessions }: Roster): void {

@@ -1,12 +1,12 @@
 import { decode } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import type { ConfState } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import { ADDRESSES, membersIn, mergeRosters, type Roster } from '../host/catalog/roster.js';
 import type { AppliedConfChange } from '../host/group/group-observer.js';
 import type { SendRequest } from '../host/peers/peer-requests.js';
 import { type Applicant, groupClusterId, memberRemoved, PROBE_PAUSE_MS, rosterToJoin } from './group-admission.js';
+import { idsIn } from './member-change.js';
 import { EXCHANGE_ROSTERS, ROSTER_TIMEOUT_MS } from './member-probe.js';
 import { ONLY_GROUP } from './members.js';
 import type { ChangingMembers, NodeParts } from './standalone-node.js';
@@ -157,10 +157,6 @@ export class GroupMembers implements ChangingMembers {
   #fail(error: unknown): void {
     if (!this.#applicant.stopping.aborted) this.#parts?.groups.set.get(ONLY_GROUP)?.fail(error);
   }
-}
-
-function idsIn({ voters, votersOutgoing, learners }: ConfState): readonly number[] {
-  return [...voters, ...votersOutgoing, ...learners];
 }
 
 /** The refusal of a node that waits to join. */

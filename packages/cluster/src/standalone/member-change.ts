@@ -1,4 +1,4 @@
-import { ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from '@flotilla/raft-core';
+import { ConfChangeTransition, ConfChangeType, type ConfChangeV2, type ConfState } from '@flotilla/raft-core';
 import { argumentError } from '../host/errors.js';
 import { checkNodeId } from './members.js';
 
@@ -35,4 +35,9 @@ export function confChangeOf(changes: readonly MemberChange[]): ConfChangeV2 {
     }),
     context: new Uint8Array(0),
   };
+}
+
+/** All voters and learners, ascending. */
+export function idsIn({ voters, votersOutgoing, learners }: ConfState): readonly number[] {
+  return [...new Set([...voters, ...votersOutgoing, ...learners])].sort((a, b) => a - b);
 }

@@ -2,6 +2,7 @@ import { list, optional, struct, varint } from '@flotilla/bytes/internal';
 import { timedOut } from '@flotilla/errors/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
+import type { Hello } from '@flotilla/wire';
 import { ROSTER, type Roster } from '../host/catalog/roster.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { NO_EPOCH } from '../host/peers/peer-network.js';
@@ -42,7 +43,24 @@ export interface Prober {
 }
 
 /** Asks the other listed members which group they belong to. Omits those that are down, or of an earlier release. */
-export async function probeMembers({ id, members, runtime, transports, stopping }: Prober): Promise<ProbedMember[]> {
+export async function probeMembers(prober: Prober): Promise<ProbedMember[]> {
+  const { id, members } = prober;
+  const others = new Set([...members.values()].filter((address) => address !== members.get(id)));
+  const probes = [...others].map(async (address): Promise<ProbedMember> => {
+    const { answer, hello } = await probeMember(prober, address, EXCHANGE_ROSTERS, undefined);
+    return { ...answer, id: hello.nodeId, clusterId: hello.clusterId };
+  });
+  const outcomes = await Promise.allSettled(probes);
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}
+
+/** Sends one request over a connection of its own, as a node that is not a member. */
+export async function probeMember<Q, A>(
+  { id, members, runtime, transports, stopping }: Prober,
+  address: string,
+  kind: RequestKind<Q, A>,
+  question: Q,
+): Promise<{ readonly answer: A; readonly hello: Hello }> {
   const ignore = (): void => undefined;
   const links: PeerLinks = new PeerLinks({
     runtime,
@@ -55,21 +73,21 @@ export async function probeMembers({ id, members, runtime, transports, stopping 
   });
   const requests = new PeerRequests({ runtime, epoch: NO_EPOCH, send: (...request) => links.request(...request) });
   const ms = ROSTER_TIMEOUT_MS;
-  const probe = (address: string): Promise<ProbedMember> =>
-    withDeadline(runtime, { ms, signal: stopping, expired: () => timedOut('probe', ms) }, async (signal) => {
-      const link = await links.dialForJoin(address, signal);
-      try {
-        const answer = await requests.ask(link.request, address, EXCHANGE_ROSTERS, undefined, {
-          timeoutMs: ms,
-          signal,
-        });
-        return { ...answer, id: link.hello.nodeId, clusterId: link.hello.clusterId };
-      } finally {
-        link.close();
-      }
-    });
-  const others = new Set([...members.values()].filter((address) => address !== members.get(id)));
-  const outcomes = await Promise.allSettled([...others].map(probe));
-  await links.close();
-  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+  try {
+    return await withDeadline(
+      runtime,
+      { ms, signal: stopping, expired: () => timedOut('probe', ms) },
+      async (signal) => {
+        const link = await links.dialForJoin(address, signal);
+        try {
+          const answer = await requests.ask(link.request, address, kind, question, { timeoutMs: ms, signal });
+          return { answer, hello: link.hello };
+        } finally {
+          link.close();
+        }
+      },
+    );
+  } finally {
+    await links.close();
+  }
 }

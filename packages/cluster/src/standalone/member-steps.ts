@@ -1,5 +1,5 @@
 import { encode, flag, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
@@ -10,6 +10,7 @@ import { RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { wasRemoved } from './group-admission.js';
 import type { GroupMembers } from './group-members.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
+import { checkMajority } from './member-majority.js';
 import { ONLY_GROUP } from './members.js';
 import type { NodeParts } from './standalone-node.js';
 
@@ -124,17 +125,9 @@ export class MemberSteps {
   /** Refuses a removal after which the group could not commit. */
   #checkQuorum(node: number, voters: readonly number[]): void {
     const { links, groups } = this.#parts;
-    const reachable = voters.filter((id) => id === groups.nodeId || links.isConnected(id)).length;
-    const required = Math.floor(voters.length / 2) + 1;
-    if (reachable >= required) return;
-    const why =
-      voters.length === 0
-        ? 'it is the last voter'
-        : `of the voters ${voters.join(', ')}, only ${reachable} can be reached, and ${required} are needed`;
-    throw new FlotillaError('UnsafeMembershipChange', {
-      message: `member ${node} was not removed: ${why}`,
-      details: { node, group: ONLY_GROUP, voters: reachable, required },
-    });
+    const reachable = voters.filter((id) => id === groups.nodeId || links.isConnected(id));
+    const advice = 'Start the members that are down, or call addMember or replaceMember first';
+    checkMajority({ group: ONLY_GROUP, node, voters, reachable }, `member ${node} was not removed`, advice);
   }
 }
 

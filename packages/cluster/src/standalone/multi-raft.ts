@@ -8,12 +8,18 @@ import type { ConfChanged, WaitOptions } from '../host/group-set/hosted-groups.j
 import type { Proposed } from '../host/group/completion-sink.js';
 import type { GroupStatus, PeerProgress } from '../host/group/group-status.js';
 import { checkedProposal, checkWait, TIMED } from '../host/options/argument-checks.js';
+import { refuseOption } from '../host/options/option-checks.js';
+import { FormerFolders } from './former-folders.js';
+import { FounderChecks } from './founder-checks.js';
 import type { ProposeOptions } from './leader-waits.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
+import type { MemberFolders } from './member-folders.js';
 import { checkNodeId, clusterIdFromText, ownAddress } from './members.js';
+import { PeerReplicas } from './peer-replicas.js';
+import { ReplicaChanges } from './replica-changes.js';
 import type { ReplicaList } from './replica-list.js';
 import { readFolder } from './standalone-catalog.js';
-import { type NodeSetup, StandaloneNode } from './standalone-node.js';
+import { type NodeSetup, type RunningNode, StandaloneNode } from './standalone-node.js';
 import type { StandaloneOptions } from './standalone-options.js';
 import type { StateMachine } from '../host/state-machine.js';
 
@@ -35,15 +41,18 @@ export interface MultiRaftOptions extends StandaloneOptions {
   /** 32 lower-case hexadecimal digits, the same on all nodes: nodes of another cluster are refused. */
   readonly clusterId?: string;
   /**
-   * The node stopped by itself: its disk failed. A single group that stops goes to `observer.groupStopped`. Default of
-   * both: the error goes to the console.
+   * The node takes no part any more: its disk failed, or its folder is not the one that the others know. A single group
+   * that stops goes to `observer.groupStopped`. Default of both: the error goes to the console.
    */
   readonly onFailed?: (error: FlotillaError) => void;
 }
 
 interface MultiRaftSetup extends NodeSetup {
   readonly replicas: ReplicaList;
+  readonly folders: MemberFolders;
 }
+
+const DEFAULT_CLUSTER_ID = clusterIdFromText('MultiRaft');
 
 /** Status of a group on this node. */
 export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
@@ -53,11 +62,19 @@ export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
  * rebalancing. All groups share one log, one durable write and one connection to each peer. Idle groups quiesce.
  *
  * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back
- * under its id: it may have voted. (A ClusterNode finds that out by itself.)
+ * under its id while a group lists it, since it may have voted: it stops when it meets a node that knew its former
+ * folder. `joinGroup` and `changeMembers` replace it.
  */
 export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   readonly #options: MultiRaftOptions;
   readonly #members: Map<number, string>;
+  /** The calls of `addGroup` that are being checked, by group. */
+  readonly #checking = new Map<number, Promise<void>>();
+  /** These are set by `start`. */
+  #peers!: PeerReplicas;
+  #founders!: FounderChecks;
+  #changes!: ReplicaChanges;
+  #formerFolders!: FormerFolders;
 
   /**
    * @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an
@@ -74,12 +91,14 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
 
   protected override async openFolder(runtime: Runtime): Promise<MultiRaftSetup> {
     const { storage, transports, stateMachine, clusterId } = this.#options;
-    const { claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+    const { record: stored, claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+    if (stored.roster?.hasSessions === true)
+      refuseOption('storage', 'the folder belongs to a RaftNode with exactlyOnce: true; open it as before');
     const { replicas, folders } = await claim();
     const specs = replicas.all;
     return {
       isSingleGroup: false,
-      clusterId: () => clusterId ?? clusterIdFromText('MultiRaft'),
+      clusterId: () => clusterId ?? DEFAULT_CLUSTER_ID,
       members: this.#members,
       transports,
       // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being
@@ -90,8 +109,27 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
       stateMachine,
       specs,
       replicas,
+      folders,
       folderId: folders.known.get(this.id),
+      guard: {
+        connected: (node) => {
+          this.#formerFolders.connected(node);
+          this.#peers.connected(node);
+        },
+        forgetFolders: () => this.#formerFolders.forget(),
+        mayHear: (node, group) => this.#founders.mayHear(node, group),
+      },
     };
+  }
+
+  protected override assembled(running: RunningNode<MultiRaftSetup>): void {
+    const { runtime, stopping, setup } = running;
+    const { transports, clusterId = DEFAULT_CLUSTER_ID } = this.#options;
+    const prober = { id: this.id, members: this.#members, runtime, transports, stopping, clusterId };
+    this.#peers = new PeerReplicas(running, prober, setup.replicas);
+    this.#founders = new FounderChecks(running, setup.replicas, this.#peers);
+    this.#changes = new ReplicaChanges(running, this.#members, this.#peers, this.#founders);
+    this.#formerFolders = new FormerFolders(running, setup.folders, setup.replicas);
   }
 
   /**
@@ -102,16 +140,19 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const own = ownAddress(this.id, members);
     if (own !== this.#members.get(this.id)) throw argumentError('members', 'the own address is fixed at start');
     const running = this.runningParts();
+    for (const id of this.#members.keys()) this.#changes.formerMembers.add(id);
     this.#members.clear();
     for (const [id, address] of members) this.#members.set(id, address);
     running.linkMembers();
   }
 
   /**
-   * Founds a group on this node. Call it on each of the first `voters` with the same list. Does nothing if the group is
-   * held.
+   * Founds a group on this node. Call it on each of the first `voters` with the same list. If the group is held, it only
+   * checks the list, so a program may call it at every start. Editing the list adds no member: use `changeMembers`.
    *
-   * Rejects with InvalidArgument for bad ids or a list without this node, and with StorageFailed.
+   * Rejects with InvalidArgument for bad ids or a list without this node; with InvalidConfig if the group exists with
+   * other founders, here or on a listed node; with UnknownIncarnation if this node has lost its folder; and with
+   * StorageFailed.
    */
   async addGroup(group: number, voters: readonly number[]): Promise<void> {
     checkGroup(group);
@@ -119,8 +160,26 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     for (const voter of voters) checkNodeId('voters', voter);
     if (!voters.includes(this.id)) throw argumentError('voters', `must include this node, ${this.id}`);
     const founders = [...new Set(voters)].sort((a, b) => a - b);
-    const { groups, setup } = this.runningParts();
-    await setup.replicas.add(group, founders, () => groups.addGroup(group, founders));
+    this.#partsToAddTo();
+    const checking = this.#founders.check(group, founders);
+    this.#checking.set(group, checking);
+    try {
+      await checking;
+    } finally {
+      if (this.#checking.get(group) === checking) this.#checking.delete(group);
+    }
+    const { groups, setup } = this.#partsToAddTo();
+    await setup.replicas.add(group, founders, () => {
+      groups.addGroup(group, founders);
+      this.#founders.confirm(group, founders);
+    });
+  }
+
+  #partsToAddTo(): RunningNode<MultiRaftSetup> {
+    const running = this.runningParts();
+    const refusal = running.folderRefusal();
+    if (refusal !== undefined) throw refusal;
+    return running;
   }
 
   /**
@@ -132,7 +191,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    */
   async joinGroup(group: number): Promise<void> {
     checkGroup(group);
-    const { groups, setup } = this.runningParts();
+    const { groups, setup } = this.#partsToAddTo();
     await setup.replicas.add(group, undefined, () => groups.addGroupAsLearner(group, [], [this.id]));
   }
 
@@ -141,6 +200,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    * the quorum misses a member.
    */
   async removeGroup(group: number): Promise<void> {
+    // An earlier call of `addGroup` takes effect first.
+    if (this.#checking.has(group)) await Promise.allSettled([this.#checking.get(group)]);
     const { groups, setup } = this.runningParts();
     await setup.replicas.remove(
       group,
@@ -151,9 +212,11 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
 
   /**
    * Changes the members of a group that this node leads, and resolves once the change is applied. Several changes take
-   * effect together.
+   * effect together. A majority of the new voters must be connected and hold the group, so call `joinGroup` first. Once
+   * it has resolved, the replica of a removed voter may be deleted.
    *
-   * Rejects with NotLeader, ConfChangeInProgress, ConfChangeInvalid (all definite), or as `propose`.
+   * Rejects with NotLeader, InvalidArgument for an unknown node, UnsafeMembershipChange, ConfChangeInProgress or
+   * ConfChangeInvalid (all definite), or as `propose`.
    */
   async changeMembers(
     group: number,
@@ -162,7 +225,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   ): Promise<ConfChanged> {
     check('changes', changes, LIST);
     checkWait(options);
-    return this.runningParts().groups.proposeConfChange(group, confChangeOf(changes), options);
+    this.runningParts();
+    return this.#changes.change(group, confChangeOf(changes), options);
   }
 
   /**

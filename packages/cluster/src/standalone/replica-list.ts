@@ -34,6 +34,10 @@ export class ReplicaList {
     return ascending(this.#held);
   }
 
+  get(group: number): HeldGroup | undefined {
+    return this.#held.get(group);
+  }
+
   /** The groups that were marked as `established`. */
   get withLog(): readonly number[] {
     return this.all.filter(({ established }) => established).map(({ group }) => group);

@@ -14,7 +14,7 @@ import { HostedGroups } from '../host/group-set/hosted-groups.js';
 import type { HealingGuide } from '../host/healing/healing-guide.js';
 import { HostLiveness, livenessCallbacks, livenessTiming } from '../host/peers/host-liveness.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
-import { NO_EPOCH } from '../host/peers/peer-network.js';
+import { NO_EPOCH, type PeerNetwork } from '../host/peers/peer-network.js';
 import { PeerRequests, type SendRequest } from '../host/peers/peer-requests.js';
 import { RaftLoop } from '../host/raft-loop/raft-loop.js';
 import type { StateMachine } from '../host/state-machine.js';
@@ -56,6 +56,7 @@ export interface NodeSetup {
   readonly folderId?: string | undefined;
   /** Without it, unknown nodes are refused. */
   readonly changing?: ChangingMembers;
+  readonly guard?: PeerGuard;
   /** Without it, a stopped replica may be rebuilt from any peer. */
   readonly guide?: HealingGuide | undefined;
 }
@@ -65,6 +66,14 @@ export interface ChangingMembers {
   connected(node: number): void;
   /** An unknown node has connected as a member. It is accepted if it is a member when this resolves. */
   askStranger(node: number, request: SendRequest): Promise<void>;
+}
+
+/** Follows the peers of a node with many groups. */
+export interface PeerGuard {
+  connected(node: number): void;
+  /** Forgets the folders of the nodes that no longer count. */
+  forgetFolders(): void;
+  readonly mayHear: (node: number, group: number) => boolean;
 }
 
 /** The parts of a node. */
@@ -80,7 +89,11 @@ export interface NodeParts {
   /** Links this node with its current members. */
   linkMembers(): void;
   /** Reports a failed save of the catalog as a failed disk. */
-  watchSave(save: Promise<void>): void;
+  readonly watchSave: (save: Promise<void>) => void;
+  /** Compares the folders in a hello with the known ones, and stops this node's groups if its own was replaced. */
+  checkFolders(hello: Hello): void;
+  /** Set once a member has shown that this node's folder was replaced. */
+  readonly folderRefusal: () => FlotillaError | undefined;
 }
 
 /** A node that has started. */
@@ -98,6 +111,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   readonly #abort = new AbortController();
   #running: RunningNode<Setup> | undefined;
   #liveness: HostLiveness | undefined;
+  #folderRefusal: FlotillaError | undefined;
   #isStarted = false;
   #stopping: Promise<void> | undefined;
 
@@ -221,7 +235,8 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       leader.close(error);
       this.#reportFailure(error);
     };
-    const peers = links.network();
+    const { guard } = setup;
+    const peers: PeerNetwork = { ...links.network(), ...(guard && { mayHear: guard.mayHear }) };
     const onRoom = (error: FlotillaError | undefined): void => this.roomChanged?.(error);
     const loop = new RaftLoop({
       machineFolders: this.#options.storage?.machineFolders,
@@ -236,9 +251,9 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       rebuildPeers: {
         requests,
         guide: setup.guide,
-        holdersOf: () =>
+        holdersOf: (group) =>
           [...members.keys()].filter(
-            (id) => id !== this.id && (links.understoodLevelOf(id) ?? 0) >= FeatureLevel.healing,
+            (id) => (links.understoodLevelOf(id) ?? 0) >= FeatureLevel.healing && guard?.mayHear(id, group) !== false,
           ),
       },
       onRoom,
@@ -253,32 +268,50 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       const others = [...members].filter(([id]) => id !== this.id);
       links.setPeers(others.map(([id, address]) => ({ id, addresses: [address] })));
     };
-    const watchSave = (save: Promise<void>): void => this.#watchSave(save);
-    const stopping = this.#abort.signal;
-    return { setup, runtime, groups, leader, links, requests, loop, stopping, linkMembers, watchSave };
+    return {
+      setup,
+      runtime,
+      groups,
+      leader,
+      links,
+      requests,
+      loop,
+      linkMembers,
+      stopping: this.#abort.signal,
+      watchSave: (save) => this.#watchSave(save),
+      checkFolders: (hello) => this.#checkFolders(hello, setup),
+      folderRefusal: () => this.#folderRefusal,
+    };
   }
 
   #newLinks(setup: Setup, hostEpoch: number, requests: PeerRequests): PeerLinks {
-    const { transports, members, clusterId, folders, changing } = setup;
+    const { transports, members, clusterId, folders, changing, guard } = setup;
     const liveness = livenessCallbacks(() => this.#liveness);
+    const greet = (node: number): void => {
+      changing?.connected(node);
+      guard?.connected(node);
+    };
     return new PeerLinks({
       runtime: this.#runtime,
       transports,
       directory: (node) => memberInfo(node, members.get(node)),
-      identity: () => ({
-        ...standaloneIdentity(this.id, members, hostEpoch),
-        clusterId: clusterId(),
-        folders: folders?.known,
-      }),
+      identity: () => {
+        guard?.forgetFolders();
+        return {
+          ...standaloneIdentity(this.id, members, hostEpoch),
+          clusterId: clusterId(),
+          folders: folders?.forHello,
+        };
+      },
       fetchTopology:
         changing &&
         ((request, hello) =>
           changing.askStranger(hello.nodeId, async (body, signal) => {
             // It may belong to another group with the same founders.
-            this.#checkFolders(hello, folders);
+            this.#checkFolders(hello, setup);
             return request(body, signal);
           })),
-      checkMember: (hello) => this.#checkFolders(hello, folders),
+      checkMember: (hello) => this.#checkFolders(hello, setup),
       onEvent: (event) => {
         if (event.name !== 'peer.refused') return;
         // A member that replaces another at the same address also gets the dials for the old one.
@@ -289,9 +322,13 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       ...liveness,
       connected: (node, theirEpoch) => {
         liveness.connected(node, theirEpoch);
-        changing?.connected(node);
+        greet(node);
       },
-      reconnected: (node) => changing?.connected(node),
+      reconnected: greet,
+      broken: (node, why) => {
+        liveness.broken(node, why);
+        guard?.forgetFolders();
+      },
       client: (connection) =>
         connection.destroy(unexpectedResponse('raft node', 'this node serves Raft groups only, not clients')),
     });
@@ -312,11 +349,15 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     });
   }
 
-  #checkFolders({ nodeId, folders: theirs }: Hello, folders: MemberFolders | undefined): void {
+  #checkFolders({ nodeId, folders: theirs }: Hello, { folders, isSingleGroup }: Setup): void {
     try {
-      if (theirs !== undefined) this.#watchSave(folders?.check(nodeId, theirs));
+      if (theirs !== undefined) this.#watchSave(folders?.check(nodeId, theirs, isSingleGroup));
     } catch (error) {
       if (isFlotillaError(error, 'UnknownIncarnation') && error.details.node === this.id) {
+        // A single group reports its own stop.
+        if (this.#folderRefusal === undefined && !isSingleGroup)
+          void Promise.resolve().then(() => this.#reportFailure(error));
+        this.#folderRefusal = error;
         for (const group of this.#running?.groups.set.all() ?? []) group.fail(error);
       }
       throw error;
@@ -343,7 +384,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     if (isSingleGroup) {
       // Outside of the loop's turn, since the program may stop the node.
       void Promise.resolve().then(() => this.#reportFailure(error));
-    } else if (this.#options.observer?.groupStopped === undefined) {
+    } else if (this.#options.observer?.groupStopped === undefined && this.#folderRefusal === undefined) {
       console.error(`flotilla: a group of member ${this.id} failed:`, error);
     }
   }

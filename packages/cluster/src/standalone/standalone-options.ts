@@ -11,7 +11,7 @@ import {
   type GroupTiming,
 } from '../host/group/group-options.js';
 import { booleanOption, integerOption, knownOptions, refuseOption } from '../host/options/option-checks.js';
-import { DEFAULT_SNAPSHOT_OPTIONS, type SnapshotOptions } from '../host/snapshot/snapshot-options.js';
+import { DEFAULT_SNAPSHOT_OPTIONS, type GivenSnapshotOptions } from '../host/snapshot/snapshot-options.js';
 import { DEFAULT_SNAPSHOT_POLICY } from '../host/snapshot/snapshot-policy.js';
 
 /** The options that RaftNode and MultiRaft share. */
@@ -26,7 +26,8 @@ export interface StandaloneOptions {
   readonly timing?: Partial<GroupTiming>;
   readonly rules?: Partial<GroupRules>;
   readonly limits?: Partial<GroupLimits>;
-  readonly snapshotting?: Partial<SnapshotOptions>;
+  /** When snapshots are taken, and how they are sent. */
+  readonly snapshotting?: GivenSnapshotOptions;
   readonly observer?: GroupObserver;
   /** Receives the trace events of the Raft cores, for tests and tools. The group of a RaftNode has the id 1. */
   readonly trace?: GroupTraceSink;

@@ -20,6 +20,8 @@ export interface PeerNetwork {
   flowOf(node: number): ConnectionFlow | undefined;
   /** The cluster level that a connected node understands. Optional. */
   understoodLevelOf?(node: number): number | undefined;
+  /** Whether the replica of a group may take messages and snapshots from a node. Optional. */
+  mayHear?(node: number, group: number): boolean;
   /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
   openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
   /** The disk failed: break all connections at once, so that leadership moves. */

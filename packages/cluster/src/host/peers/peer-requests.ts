@@ -46,6 +46,7 @@ export const RequestId = {
   ChangeAccess: 28,
   ForwardChangeAccess: 29,
   LearnMetadata: 30,
+  ListReplicas: 31,
   WallClock: 35,
   AllMachines: 40,
   OfferMessages: 41,

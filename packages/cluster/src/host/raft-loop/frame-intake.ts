@@ -3,7 +3,7 @@ import { type Message, MessageType } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
 import { decodeRaftBatch, type RaftBatch } from '@flotilla/wire';
 import type { GroupSet } from '../group-set/group-set.js';
-import type { EpochMark } from '../peers/peer-network.js';
+import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { LoopMetrics } from './loop-metrics.js';
 
 /** Options for a `FrameIntake`. */
@@ -12,6 +12,7 @@ export interface FrameIntakeParts {
   readonly runtime: Runtime;
   readonly epoch: EpochMark;
   readonly metrics: LoopMetrics;
+  readonly peers: Pick<PeerNetwork, 'mayHear'>;
 }
 
 /** Bytes of frames that may wait for a turn. */
@@ -96,7 +97,7 @@ export class FrameIntake {
   }
 
   #stepMessage(node: number, id: number, incarnation: number, message: Message): void {
-    const { groups, metrics } = this.#parts;
+    const { groups, metrics, peers } = this.#parts;
     const group = groups.get(id);
     if (group === undefined) {
       metrics.errors.unknown_group++;
@@ -107,7 +108,7 @@ export class FrameIntake {
       return;
     }
     // Snapshots only arrive as streams, and a peer must not send in another node's name.
-    if (message.type === MessageType.Snap || message.from !== node) {
+    if (message.type === MessageType.Snap || message.from !== node || peers.mayHear?.(node, id) === false) {
       metrics.errors.refused_message++;
       return;
     }

@@ -4,7 +4,7 @@ import type { LogEngine, MachineFolders, SnapshotStore } from '@flotilla/storage
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { RebuildPeers } from '../healing/peer-snapshots.js';
 import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
-import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
+import type { GivenSnapshotOptions } from '../snapshot/snapshot-options.js';
 import type { LearnerPromotion } from './learner-promotion.js';
 
 /** Options for a `RaftLoop`. Its owner closes `log`, `snapshots` and `peers`. */
@@ -17,7 +17,7 @@ export interface RaftLoopOptions {
   /** Tells this node's data folder from any other, in the checkpoints of those machines. */
   readonly folderId?: string | undefined;
   /** When snapshots are taken, and how they are sent. */
-  readonly snapshotting?: Partial<SnapshotOptions> | undefined;
+  readonly snapshotting?: GivenSnapshotOptions | undefined;
   readonly peers: PeerNetwork;
   readonly runtime: Runtime;
   /** Length of a tick (default 50 ms). */

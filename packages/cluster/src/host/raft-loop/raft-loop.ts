@@ -86,7 +86,13 @@ export class RaftLoop implements AsyncDisposable {
       },
     });
     this.#onFailed = options.onFailed;
-    this.#intake = new FrameIntake({ groups: groups.set, runtime, epoch: this.#epoch, metrics: this.metrics });
+    this.#intake = new FrameIntake({
+      groups: groups.set,
+      runtime,
+      epoch: this.#epoch,
+      metrics: this.metrics,
+      peers: options.peers,
+    });
     this.#writer = new LogWriter({
       log: this.#log,
       appends: this.#appends,

@@ -75,11 +75,11 @@ export class SnapshotInstaller {
   }
 
   async #answer(node: number, stream: IncomingStream): Promise<SnapshotStreamAnswer> {
-    const { groups, epoch, options } = this.#context;
+    const { groups, epoch, options, peers } = this.#context;
     const header = decodeSnapshotStreamHeader(stream.header);
     if (header.message.from !== node) throw wrongSender(node, header.message.from);
     epoch.observe(header.clusterEpoch);
-    const group = groups.set.get(header.group);
+    const group = peers.mayHear?.(node, header.group) === false ? undefined : groups.set.get(header.group);
     if (group === undefined || group.incarnation !== header.incarnation) return refused(0, notHeld(header));
     if (this.#slots.isFull) {
       return refused(group.raw.term, overloaded('snapshots being received', options.receivesMax));

@@ -30,6 +30,11 @@ export interface SnapshotOptions {
   readonly orphanPartialMaxAgeMs: number;
 }
 
+/** `SnapshotOptions` as a program gives them. A policy without `logPercent` does not wait for the log to grow. */
+export type GivenSnapshotOptions = Partial<Omit<SnapshotOptions, 'policy'>> & {
+  readonly policy?: Partial<SnapshotPolicy>;
+};
+
 /** The part of the heap that logs may take. */
 const HEAP_SHARE = 1 / 4;
 /** A transfer holds several MiB of buffers, so a node sends one and receives two for this much of its memory. */
@@ -49,7 +54,7 @@ export function nodeLogBounds(
 
 /** Fills in the defaults for a process with this memory. */
 export function snapshotOptionsOf(
-  given: Partial<SnapshotOptions> | undefined,
+  given: GivenSnapshotOptions | undefined,
   memory: HostMemory | undefined,
 ): SnapshotOptions {
   const transfersMax = Math.ceil((memory?.totalBytes ?? Infinity) / MEMORY_PER_TRANSFER_BYTES);
@@ -59,6 +64,7 @@ export function snapshotOptionsOf(
     sendsMax: Math.min(DEFAULT_SNAPSHOT_OPTIONS.sendsMax, transfersMax),
     receivesMax: Math.min(DEFAULT_SNAPSHOT_OPTIONS.receivesMax, 2 * transfersMax),
     ...given,
+    policy: { ...DEFAULT_SNAPSHOT_POLICY, ...(given?.policy && { logPercent: 0, ...given.policy }) },
   };
 }
 

@@ -1,0 +1,212 @@
+// How the groups of a MultiRaft grow, shrink and replace a node. standalone-mistakes.test.ts has the shared refusals.
+import { utf8Encode } from '@flotilla/bytes';
+import { malformedFrame } from '@flotilla/errors/internal';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { PeerRequests } from '../src/host/peers/peer-requests.js';
+import type { MemberChange, MultiRaft } from '../src/index.js';
+import { LIST_REPLICAS } from '../src/standalone/peer-replicas.js';
+import { MultiRaftNodes } from './world/multi-raft-nodes.js';
+import { membersOf, RaftNodes } from './world/raft-nodes.js';
+
+const ALL = [1, 2, 3, 4, 5, 6, 7];
+
+beforeEach(() => void vi.spyOn(console, 'warn').mockImplementation(() => undefined));
+afterEach(() => void vi.restoreAllMocks());
+
+/** Group 1, with one command. Every node lists all the others. */
+class Fleet extends MultiRaftNodes {
+  static async of(...founders: number[]): Promise<Fleet> {
+    const fleet = new Fleet(8);
+    for (const id of founders) await fleet.found(id, founders);
+    await fleet.propose(founders[0]!);
+    return fleet;
+  }
+
+  at(id: number): MultiRaft {
+    return this.node(id).node;
+  }
+
+  async found(id: number, voters: number[]): Promise<void> {
+    await this.settle((await this.start(id, ALL)).addGroup(1, voters));
+  }
+
+  async join(id: number, folder = `${id}`): Promise<void> {
+    await this.settle((await this.start(id, ALL, { folder })).joinGroup(1));
+  }
+
+  propose(id: number): Promise<unknown> {
+    return this.settle(this.at(id).propose(1, utf8Encode('x')));
+  }
+
+  async change(...changes: MemberChange[]): Promise<unknown> {
+    return this.settle((await this.awaitLeader(1)).node.changeMembers(1, changes));
+  }
+
+  async count(id: number): Promise<number> {
+    await this.settle(this.at(id).read(1));
+    return this.texts(id, 1).length;
+  }
+}
+
+async function grownToThree(): Promise<Fleet> {
+  const fleet = await Fleet.of(1);
+  for (const id of [2, 3]) await fleet.join(id);
+  await fleet.change({ addVoter: 2 }, { addVoter: 3 });
+  await fleet.propose(2);
+  await fleet.virtual.advance(500);
+  return fleet;
+}
+
+test.for([
+  ['first', [1]],
+  ['new', [1, 2, 3]],
+] as const)('after changeMembers, a node that starts alone may give addGroup the %s list', async ([, list]) => {
+  const fleet = await grownToThree();
+  await fleet.stopAll();
+  await fleet.found(1, [...list]);
+  await fleet.found(2, [1, 2, 3]);
+  expect(await fleet.count(1)).toBe(2);
+  expect(console.warn).not.toHaveBeenCalled();
+});
+
+test('a founder that was down during a change accepts the new list from a node that runs', async () => {
+  const fleet = await Fleet.of(1, 2, 3);
+  await fleet.node(3).stop();
+  await fleet.join(4);
+  await fleet.change({ addVoter: 4 });
+  await fleet.found(3, [1, 2, 3, 4]);
+  expect(await fleet.count(3)).toBe(1);
+});
+
+test('after a change, a list that is edited again is refused by the new nodes, and by a founder if they are a majority', async () => {
+  const fleet = await grownToThree();
+  const refusal = { code: 'InvalidConfig' };
+  await expect(fleet.found(4, [1, 2, 3, 4])).rejects.toMatchObject(refusal);
+  await expect(fleet.settle(fleet.at(1).addGroup(1, ALL))).rejects.toMatchObject(refusal);
+  await fleet.node(1).stop();
+  await expect(fleet.found(5, [2, 3, 5])).rejects.toMatchObject(refusal);
+  expect([fleet.at(4).groupIds(), fleet.at(5).groupIds()]).toEqual([[], []]);
+});
+
+test('a group id is used again with other founders once all its replicas are removed', async () => {
+  const fleet = await Fleet.of(1, 2);
+  await fleet.start(3, ALL);
+  await fleet.virtual.advance(500);
+  for (const id of [1, 2]) await fleet.settle(fleet.at(id).removeGroup(1));
+  for (const id of [3, 2]) await fleet.settle(fleet.at(id).addGroup(1, [2, 3]));
+  await fleet.propose(3);
+  expect(await fleet.count(2)).toBe(1);
+});
+
+test('a replica stops if a connected node has founded the group with another list just before', async () => {
+  const fleet = new Fleet(8);
+  for (const id of [1, 2]) await fleet.start(id, ALL, { observer: { groupStopped: () => undefined } });
+  await fleet.virtual.advance(500);
+  await fleet.settle(fleet.at(1).addGroup(1, [1]));
+  await fleet.settle(fleet.at(2).addGroup(1, [1, 2, 3]));
+  await expect(fleet.propose(2)).rejects.toMatchObject({ code: 'GroupStopped', cause: { code: 'InvalidConfig' } });
+  await fleet.propose(1);
+});
+
+test('a node that has founded a second group is added only after it has removed that group', async () => {
+  const fleet = await Fleet.of(1);
+  await fleet.stopAll();
+  for (const id of [2, 3]) await fleet.found(id, [1, 2, 3]);
+  await fleet.propose(2);
+  await fleet.found(1, [1]);
+  await fleet.virtual.advance(3_000);
+  const add = () => fleet.settle(fleet.at(1).changeMembers(1, [{ addLearner: 2 }]));
+  await expect(add()).rejects.toMatchObject({ code: 'UnsafeMembershipChange', details: { node: 2 } });
+  await fleet.settle(fleet.at(2).removeGroup(1));
+  await fleet.settle(fleet.at(2).joinGroup(1));
+  await add();
+  await fleet.propose(1);
+  expect(await fleet.count(2)).toBe(2);
+});
+
+test('removeGroup takes effect after an addGroup that was called before it', async () => {
+  const fleet = new Fleet(8);
+  const node = await fleet.start(1, ALL);
+  await fleet.settle(Promise.all([node.addGroup(1, [1, 2]), node.removeGroup(1)]));
+  expect(node.groupIds()).toEqual([]);
+});
+
+test.for([
+  ['is not listed', 9, 'InvalidArgument'],
+  ['does not run', 3, 'UnsafeMembershipChange'],
+  ['has not called joinGroup', 2, 'UnsafeMembershipChange'],
+] as const)('a group of one refuses a second voter that %s', async ([, id, code]) => {
+  const fleet = await Fleet.of(1);
+  await fleet.start(2, ALL);
+  await expect(fleet.change({ addVoter: id })).rejects.toMatchObject({ code, outcome: 'definite' });
+  await fleet.propose(1);
+});
+
+test('a change waits for a new voter that is just starting', async () => {
+  const fleet = await Fleet.of(1);
+  const changing = fleet.at(1).changeMembers(1, [{ addVoter: 2 }]);
+  await fleet.virtual.advance(500);
+  await fleet.join(2);
+  await fleet.settle(changing);
+  expect(await fleet.count(2)).toBe(1);
+});
+
+test('a learner, and a voter that the majority does not need, may be added before they run', async () => {
+  const fleet = await Fleet.of(1, 2, 3);
+  await fleet.change({ addLearner: 9 });
+  await fleet.change({ addVoter: 4 });
+  await fleet.join(4);
+  expect(await fleet.count(4)).toBe(1);
+});
+
+test('a removal may be repeated after setMembers has dropped the node', async () => {
+  const fleet = await grownToThree();
+  await fleet.change({ remove: 3 });
+  for (const id of [1, 2]) fleet.at(id).setMembers(membersOf(1, 2));
+  await expect(fleet.change({ remove: 3 })).resolves.toMatchObject({ confState: { voters: [1, 2] } });
+});
+
+test('the only voter may stop as soon as changeMembers has replaced it', async () => {
+  const fleet = await Fleet.of(1);
+  await fleet.join(2);
+  await fleet.change({ addVoter: 2 }, { remove: 1 });
+  fleet.node(1).crash('none');
+  expect(await fleet.count(2)).toBe(1);
+});
+
+test.for(['before', 'after'])(
+  'a node that has left all groups returns under its id with an empty folder, %s it is added again',
+  async (order) => {
+    const fleet = await Fleet.of(1, 2, 3);
+    await fleet.node(3).stop();
+    await fleet.change({ remove: 3 });
+    if (order === 'after') await fleet.change({ addLearner: 3 });
+    await fleet.join(3, 'empty');
+    await fleet.change({ addVoter: 3 });
+    expect([await fleet.count(3), fleet.failures.size]).toEqual([1, 0]);
+    // Its new folder counts from now on.
+    await fleet.node(3).stop();
+    await fleet.start(3, ALL, { folder: 'empty again' });
+    await fleet.until(() => fleet.failures.has(3));
+    await expect(fleet.at(3).joinGroup(1)).rejects.toMatchObject({ code: 'UnknownIncarnation' });
+  },
+);
+
+test('nodes of an earlier release, which do not list their replicas, found groups and become voters', async () => {
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its object below.
+  const { handle } = PeerRequests.prototype;
+  vi.spyOn(PeerRequests.prototype, 'handle').mockImplementation(function (this: PeerRequests, kind, handler) {
+    const unknown = () => Promise.reject(malformedFrame(`a request of unknown kind ${kind.id}`));
+    handle.call(this, kind, kind.id === LIST_REPLICAS.id ? unknown : handler);
+  });
+  expect(await (await grownToThree()).count(3)).toBe(2);
+});
+
+test('the folder of a RaftNode with sessions is refused', async () => {
+  const single = new RaftNodes();
+  await single.start(1, { members: membersOf(1), exactlyOnce: true });
+  await single.stopAll();
+  const fleet = new Fleet(8);
+  fleet.folders.set('1', single.folders.get('1')!);
+  await expect(fleet.start(1, [1])).rejects.toMatchObject({ code: 'InvalidConfig', details: { key: 'storage' } });
+});

@@ -11,8 +11,10 @@ import { checkMajority, hasMajority } from './member-majority.js';
 import type { PeerReplicas } from './peer-replicas.js';
 import type { NodeParts } from './standalone-node.js';
 
-/** Wait between two looks at the members (ms). */
+/** Wait before other nodes are asked again (ms). */
 const PAUSE_MS = 10;
+/** Wait between two looks at this node's own replica (ms). */
+const LOOK_MS = 1;
 
 const ADVICE =
   'Each new voter must run, be listed in setMembers, and have called joinGroup. Start the voters that are down, or ' +
@@ -130,12 +132,12 @@ export class ReplicaChanges {
   async #awaitRelease(replica: Group, { signal }: WaitOptions): Promise<void> {
     const { runtime, links, stopping } = this.#parts;
     // The change has taken effect, so an abort or a stop only ends the wait.
-    const pause = (): Promise<boolean> =>
-      delay(runtime, PAUSE_MS, stopping).then(
+    const pause = (ms: number): Promise<boolean> =>
+      delay(runtime, ms, stopping).then(
         () => signal?.aborted !== true,
         () => false,
       );
-    while (replica.isLeader && replica.confState.votersOutgoing.length > 0) if (!(await pause())) return;
+    while (replica.isLeader && replica.confState.votersOutgoing.length > 0) if (!(await pause(LOOK_MS))) return;
     const { voters } = replica.confState;
     if (voters.includes(replica.nodeId)) return;
     // This node has led the group, so only it can tell the others that its removal is committed.
@@ -146,6 +148,6 @@ export class ReplicaChanges {
     };
     const deadline = runtime.now() + CONFIRM_MS;
     while (runtime.now() < deadline && (await Promise.all(voters.map(stillCountsThisNode))).includes(true))
-      if (!(await pause())) return;
+      if (!(await pause(PAUSE_MS))) return;
   }
 }

@@ -11,8 +11,8 @@ import {
   type GroupTiming,
 } from '../host/group/group-options.js';
 import { booleanOption, integerOption, knownOptions, refuseOption } from '../host/options/option-checks.js';
-import { DEFAULT_SNAPSHOT_OPTIONS, type GivenSnapshotOptions } from '../host/snapshot/snapshot-options.js';
-import { DEFAULT_SNAPSHOT_POLICY } from '../host/snapshot/snapshot-policy.js';
+import { DEFAULT_SNAPSHOT_OPTIONS, type SnapshotOptions } from '../host/snapshot/snapshot-options.js';
+import { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from '../host/snapshot/snapshot-policy.js';
 
 /** The options that RaftNode and MultiRaft share. */
 export interface StandaloneOptions {
@@ -27,7 +27,7 @@ export interface StandaloneOptions {
   readonly rules?: Partial<GroupRules>;
   readonly limits?: Partial<GroupLimits>;
   /** When snapshots are taken, and how they are sent. */
-  readonly snapshotting?: GivenSnapshotOptions;
+  readonly snapshotting?: Partial<Omit<SnapshotOptions, 'policy'>> & { readonly policy?: Partial<SnapshotPolicy> };
   readonly observer?: GroupObserver;
   /** Receives the trace events of the Raft cores, for tests and tools. The group of a RaftNode has the id 1. */
   readonly trace?: GroupTraceSink;

@@ -159,6 +159,16 @@ test('a learner, and a voter that the majority does not need, may be added befor
   expect(await fleet.count(4)).toBe(1);
 });
 
+test('the next change may follow as soon as a change of several voters has resolved', async () => {
+  const fleet = await Fleet.of(1);
+  for (const id of [2, 3]) await fleet.join(id);
+  const both = async () => {
+    await fleet.at(1).changeMembers(1, [{ addVoter: 2 }, { addVoter: 3 }]);
+    return fleet.at(1).changeMembers(1, [{ addLearner: 4 }]);
+  };
+  expect((await fleet.settle(both())).confState).toMatchObject({ voters: [1, 2, 3], learners: [4] });
+});
+
 test('a removal may be repeated after setMembers has dropped the node', async () => {
   const fleet = await grownToThree();
   await fleet.change({ remove: 3 });

@@ -47,9 +47,8 @@ export class ReplicaChanges {
       await untilAborted<void>('a membership change', options.signal, (resolve, reject) => {
         this.#awaitSafety(replica, change).then(resolve, reject);
       });
-    const before = replica.confState.voters;
     const changed = await groups.proposeConfChange(group, change, options);
-    if (before.some((node) => !changed.confState.voters.includes(node))) await this.#awaitRelease(replica, options);
+    await this.#awaitRelease(replica, options);
     return changed;
   }
 
@@ -126,8 +125,8 @@ export class ReplicaChanges {
   }
 
   /**
-   * Waits until the group no longer needs the voters that it has lost, so that the program may delete their replicas.
-   * A joint configuration needs them (thesis, section 4.3), and so does a voter that has not applied the change.
+   * Waits until the group takes the next change, and no longer needs the voters that it has lost. A joint configuration
+   * needs them (thesis, section 4.3), and so does a voter that has not applied the change.
    */
   async #awaitRelease(replica: Group, { signal }: WaitOptions): Promise<void> {
     const { runtime, links, stopping } = this.#parts;

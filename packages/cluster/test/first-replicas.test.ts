@@ -1,6 +1,9 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { expect, test } from 'vitest';
+import { notReady } from '@flotilla/errors/internal';
+import { expect, test, vi } from 'vitest';
+import { CATCH_UP } from '../src/control-plane/control/member-requests.js';
 import { CLUSTER_LEVEL } from '../src/index.js';
+import { peersOf } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 const COMMAND = utf8Encode('first');
@@ -210,4 +213,44 @@ test('with two seeds, the first votes alone from the start, as it does later', a
   await world.until(() => a.node.clusterId !== undefined);
   b.crash();
   await world.allReady(a);
+});
+
+test('seeds found a cluster although a connection takes longer than a survey waits at first', async () => {
+  const world = new ClusterWorld({ latency: 300, config: { numGroups: 2 } });
+  const [a] = await world.startCluster('a', 'b', 'c');
+  expect(votersOf(a as ClusterWorldNode)).toEqual([3, 3, 3]);
+});
+
+test.for([1, 2, 3, 4])('a computer that stalls for seconds again and again founds a cluster: %i', async (seed) => {
+  const { world, nodes } = seedsOf('abc', {}, seed);
+  const prng = world.virtual.prng.fork('stalls');
+  for (const node of nodes) await node.start();
+  for (let stall = 0; stall < 40 && !nodes.every(isReady); stall++) {
+    await world.virtual.advance(prng.integer(1, 100));
+    for (const { runtime } of nodes) runtime.pause();
+    await world.virtual.advance(prng.integer(3_000, 8_000));
+    for (const { runtime } of nodes) runtime.resume();
+  }
+  expect(nodes.every(isReady)).toBe(true);
+});
+
+test('a question of the founder that fails is the only step that it repeats', async () => {
+  const { world, nodes } = seedsOf('abc');
+  const [a] = nodes;
+  for (const node of nodes) await node.start();
+  await world.until(() => peersOf(a.node) !== undefined);
+  const peers = peersOf(a.node)!;
+  const call = peers.call.bind(peers);
+  const dials = vi.spyOn(a.node.internals().links, 'dialForJoin');
+  const asked: string[] = [];
+  peers.call = (node, kind, question, options) => {
+    if (kind.id !== CATCH_UP.id) return call(node, kind, question, options);
+    if (asked.length === 0) dials.mockClear();
+    asked.push(`${node}/${options?.group}`);
+    const fails = asked.at(-1) === '3/2' && asked.filter((each) => each === '3/2').length <= 2;
+    return fails ? Promise.reject(notReady('the node stalls')) : call(node, kind, question, options);
+  };
+  await world.allReady(a);
+  expect(asked.toSorted()).toEqual(['2/0', '2/1', '2/2', '3/0', '3/1', '3/2', '3/2', '3/2']);
+  expect(dials).not.toHaveBeenCalled();
 });

@@ -28,12 +28,26 @@ const JOIN_ELECTIONS = 30;
 /** Groups whose voters are asked at the same time. */
 const GROUPS_AT_ONCE = 64;
 
-/** Ends the founding of a cluster, once its groups vote on all seeds that are running, and on a majority of all. */
+/** What a survey of the seeds means for the founding. */
+interface SeedCount extends Record<'hasAllSeeds' | 'needsSecondVoters', boolean> {
+  /** Why the founding cannot end yet. */
+  readonly waitsFor?: string | undefined;
+}
+
+/**
+ * Ends the founding of a cluster, once its groups vote on all seeds that are running, and on a majority of all.
+ *
+ * It keeps the answers that it has got. On a computer that stalls, hardly any attempt gets all of them.
+ */
 export class FirstReplicas {
   readonly #options: FirstReplicasOptions;
   /** Since when a majority of the seeds has waited for a further one to join. */
   #majoritySinceMs: number | undefined;
   #reportAtMs: number | undefined;
+  /** The last survey, if all seeds answered it, or if it let the founding go on. */
+  #findings: SeedFindings | undefined;
+  /** The voters that are known to have applied a configuration, as `group/node/voters`. */
+  readonly #informed = new Set<string>();
 
   constructor(options: FirstReplicasOptions) {
     this.#options = options;
@@ -60,10 +74,10 @@ export class FirstReplicas {
 
   /** Rejects while something is missing, so that it is repeated. */
   async #advance(): Promise<void> {
-    const { config, metadata, peers, surveySeeds } = this.#options;
+    const { config, metadata, peers } = this.#options;
     if (!config.forceBootstrap) {
       this.#checkPromotions();
-      const { hasAllSeeds, needsSecondVoters } = this.#checkSeeds(await surveySeeds());
+      const { hasAllSeeds, needsSecondVoters } = await this.#checkSeeds();
       // A server may have joined during the survey.
       this.#checkPromotions();
       if (needsSecondVoters) await this.#addSecondVoters();
@@ -105,12 +119,21 @@ export class FirstReplicas {
     }
   }
 
-  /**
-   * A seed counts as a voter until it has joined as none.
-   *
-   * @throws NotReady unless a majority of the voting seeds are members, and no other seed is about to join
-   */
-  #checkSeeds(findings: SeedFindings): Record<'hasAllSeeds' | 'needsSecondVoters', boolean> {
+  /** @throws NotReady unless a majority of the voting seeds are members, and no other seed is about to join */
+  async #checkSeeds(): Promise<SeedCount> {
+    const known = this.#findings && this.#countSeeds(this.#findings);
+    if (known !== undefined && known.waitsFor === undefined) return known;
+    // A seed that is waited for may have died.
+    const findings = await this.#options.surveySeeds();
+    const count = this.#countSeeds(findings);
+    const isComplete = [...findings.values()].every(({ kind }) => kind !== 'silent');
+    this.#findings = isComplete || count.waitsFor === undefined ? findings : undefined;
+    if (count.waitsFor !== undefined) throw notReady(count.waitsFor);
+    return count;
+  }
+
+  /** A seed counts as a voter until it has joined as none. */
+  #countSeeds(findings: SeedFindings): SeedCount {
     const { runtime, config, metadata, peers } = this.#options;
     const { running, all } = countServers(findings, config.founders);
     const seeds = new Set([...findings.values()].map((each) => ('incarnation' in each ? each.incarnation : undefined)));
@@ -121,11 +144,14 @@ export class FirstReplicas {
     const [members, voters] = [1 + others.length, 1 + others.filter(({ voter }) => voter).length];
     const intended = all - (members - voters);
     const needsSecondVoters = votersAtRest(METADATA_GROUP, intended, metadata.state.replicationFactor) > 1;
-    if (needsSecondVoters && voters * 2 <= intended) throw notReady(`${voters} of ${intended} voters are members`);
+    const count = { hasAllSeeds: members >= all, needsSecondVoters };
+    if (needsSecondVoters && voters * 2 <= intended)
+      return { ...count, waitsFor: `${voters} of ${intended} voters are members` };
     this.#majoritySinceMs ??= runtime.now();
     const isPatient = runtime.now() < this.#majoritySinceMs + JOIN_ELECTIONS * config.electionTimeoutMs;
-    if (members < running && isPatient) throw notReady(`${running - members} seeds are about to join`);
-    return { hasAllSeeds: members >= all, needsSecondVoters };
+    return members < running && isPatient
+      ? { ...count, waitsFor: `${running - members} seeds are about to join` }
+      : count;
   }
 
   /** `PromotionPolicy` avoids two voters. With two of three seeds, only that puts each write on a majority of them. */
@@ -149,10 +175,20 @@ export class FirstReplicas {
     const waiting = [...metadata.state.targets.keys()];
     while (waiting.length > 0) {
       const asking = waiting.splice(0, GROUPS_AT_ONCE).flatMap((group) => {
-        const others = this.#voters(group)?.filter((node) => node !== peers.nodeId && peers.isAlive(node)) ?? [];
-        return others.map((node) => peers.call(node, CATCH_UP, group, { group }));
+        const voters = this.#voters(group) ?? [];
+        const others = voters.filter((node) => node !== peers.nodeId && peers.isAlive(node));
+        return others.map((node) => this.#inform(node, group, voters));
       });
+      // The next attempt must not repeat a question that is still in flight.
+      await Promise.allSettled(asking);
       await Promise.all(asking);
     }
+  }
+
+  async #inform(node: number, group: number, voters: readonly number[]): Promise<void> {
+    const key = `${group}/${node}/${voters.join()}`;
+    if (this.#informed.has(key)) return;
+    await this.#options.peers.call(node, CATCH_UP, group, { group });
+    this.#informed.add(key);
   }
 }

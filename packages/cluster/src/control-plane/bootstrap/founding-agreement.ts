@@ -54,8 +54,9 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
   let lastReason: string | undefined;
   let joinsAtMs = Infinity;
   const needsAllUntilMs = runtime.now() + ALL_SEEDS_TIMEOUT_MS;
+  let mayClaim = false;
   for (let factor = 1; ; factor *= 2) {
-    const decision = await decide(options, runtime.now() < needsAllUntilMs);
+    const decision: Decision = await decide(options, runtime.now() < needsAllUntilMs, mayClaim);
     if (decision.kind === 'found') return decision;
     if (decision.kind === 'join') {
       joinsAtMs = Math.min(joinsAtMs, runtime.now() + JOIN_ORDER_TIMEOUT_MS);
@@ -65,21 +66,26 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
     }
     if (decision.reason !== lastReason) waiting(decision.reason);
     lastReason = decision.reason;
+    mayClaim = decision.withdrew === true && decision.onlyLacksAnswers;
     const firstMs = decision.isSmallest ? SMALLEST_RETRY_MS : OTHERS_RETRY_MS;
     const pauseMs = Math.min(firstMs * factor, RETRY_MAX_MS);
     await delay(runtime, decision.withdrew === true ? pauseMs * (1 + runtime.random()) : pauseMs, signal);
   }
 }
 
-/** `withdrew`: this node met another founder. The two must not retry at the same time. */
-type Decision =
-  | Extract<FoundingDecision, { kind: 'join' }>
-  | (Extract<FoundingDecision, { kind: 'wait' }> & { readonly withdrew?: boolean })
-  | Extract<FoundingAgreement, { kind: 'found' }>;
+type Wait = Extract<FoundingDecision, { kind: 'wait' }> & {
+  /** This node would found the cluster if the silent seeds had answered. */
+  readonly onlyLacksAnswers: boolean;
+  /** This node has taken back its claim. If it met another founder, the two must not retry at the same time. */
+  readonly withdrew?: boolean;
+};
 
-async function decide(options: FoundingAgreementOptions, needsAll: boolean): Promise<Decision> {
-  const first = await ask(options, needsAll);
-  if (first.kind !== 'found') return first;
+type Decision = Extract<FoundingDecision, { kind: 'join' }> | Wait | Extract<FoundingAgreement, { kind: 'found' }>;
+
+/** @param mayClaim The survey before the claim has succeeded already. Safety rests only on the survey after it */
+async function decide(options: FoundingAgreementOptions, needsAll: boolean, mayClaim: boolean): Promise<Decision> {
+  const first = mayClaim ? undefined : await ask(options, needsAll);
+  if (first !== undefined && first.kind !== 'found') return first;
   const clusterId = toHex(options.runtime.randomBytes(CLUSTER_ID_BYTES));
   options.claim(clusterId);
   const second = await ask(options, needsAll);
@@ -91,9 +97,7 @@ async function decide(options: FoundingAgreementOptions, needsAll: boolean): Pro
 async function ask(
   options: FoundingAgreementOptions,
   needsAll: boolean,
-): Promise<
-  Extract<FoundingDecision, { kind: 'join' | 'wait' }> | { readonly kind: 'found'; readonly servers: number }
-> {
+): Promise<Extract<FoundingDecision, { kind: 'join' }> | Wait | { readonly kind: 'found'; readonly servers: number }> {
   const { survey, forced, signal } = options;
   const findings = await survey();
   // An aborted request proves nothing.
@@ -102,10 +106,14 @@ async function ask(
   const silent = [...findings].flatMap(([seed, { kind }]) => (kind === 'silent' ? seed : []));
   if (decision.kind === 'found' && needsAll && !forced && silent.length > 0) {
     const reason = `no answer from ${silent.join(', ')} yet. The cluster is founded without it in a moment`;
-    return { kind: 'wait', reason, isSmallest: true };
+    return { kind: 'wait', reason, isSmallest: true, onlyLacksAnswers: true };
   }
   if (decision.kind === 'found') return { kind: 'found', servers: countServers(findings, options.founders).all };
-  if (decision.kind !== 'refused') return decision;
+  if (decision.kind === 'join') return decision;
+  if (decision.kind === 'wait') {
+    const hasRival = [...findings.values()].some(({ kind }) => kind === 'founding');
+    return { ...decision, onlyLacksAnswers: decision.isSmallest && silent.length > 0 && !hasRival };
+  }
   const { by, error } = decision;
   throw joinRejected(
     by,

@@ -23,6 +23,11 @@ export type SeedFindings = ReadonlyMap<string, SeedFinding>;
 
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'IncompatibleVersion', 'WrongCluster']);
 
+/** Whether a dial has failed although a node has answered. */
+export function isRefusal({ code }: FlotillaError): boolean {
+  return REFUSALS.has(code);
+}
+
 /**
  * Asks a seed whether it belongs to a cluster.
  *
@@ -34,7 +39,7 @@ export async function askSeed(hello: () => Promise<Hello>, own: string): Promise
     return findingOf(await hello(), own);
   } catch (cause) {
     const error = toFlotillaError(cause);
-    return REFUSALS.has(error.code) ? { kind: 'refusing', error } : { kind: 'silent' };
+    return isRefusal(error) ? { kind: 'refusing', error } : { kind: 'silent' };
   }
 }
 

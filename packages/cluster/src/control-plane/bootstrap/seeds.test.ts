@@ -1,3 +1,5 @@
+import { unreachable } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { decideFounding } from './founding-decision.js';
@@ -53,4 +55,41 @@ test('a name that led to this node is looked up again', async () => {
 test('in a list of servers, the unused addresses of one do not count as silent servers', async () => {
   const seeds = seedsWith({ '10.0.0.2': 'free', '10.1.0.2': 'silent', '10.2.0.2': 'silent' }, [OWN, NAME]);
   expect(decideFounding(await seeds.survey(), false).kind).toBe('found');
+});
+
+/** A seed beside this node. Its dials end after `dial.ms`. A survey gives its finding, and its own duration in ms. */
+function distantSeed(dial: { ms: number; answers: boolean }): () => Promise<unknown[]> {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const links = {
+    resolve: async () => [],
+    dialForJoin: async (address: string, signal: AbortSignal) => {
+      await delay(runtime, dial.ms, signal);
+      if (!dial.answers) throw unreachable(address, 'no answer');
+      return { hello: { nodeId: 0, incarnation: 'other' }, close: () => undefined } as never;
+    },
+  };
+  const { signal } = new AbortController();
+  const seeds = new Seeds({ runtime, links, seeds: [OWN, NAME], own: [OWN], incarnation: 'own', signal });
+  return async () => {
+    await world.advance(5_000);
+    const startMs = runtime.now();
+    const findings = await world.settle(seeds.survey());
+    return [findings.get(NAME)?.kind, runtime.now() - startMs];
+  };
+}
+
+test('a seed that has answered late is waited for, until a dial to it fails', async () => {
+  const dial = { ms: 1_200, answers: true };
+  const survey = distantSeed(dial);
+  expect(await survey()).toEqual(['silent', 1_000]);
+  expect(await survey()).toEqual(['free', 1_200]);
+  Object.assign(dial, { ms: 5_000, answers: false });
+  expect(await survey()).toEqual(['silent', 5_000]);
+  expect(await survey()).toEqual(['silent', 1_000]);
+});
+
+test('a seed that drops all packets delays each survey by only a second', async () => {
+  const survey = distantSeed({ ms: 5_000, answers: false });
+  for (let round = 0; round < 3; round++) expect(await survey()).toEqual(['silent', 1_000]);
 });

@@ -1,9 +1,9 @@
-import { timedOut } from '@flotilla/errors/internal';
+import { timedOut, toFlotillaError } from '@flotilla/errors/internal';
 import { sortedAddresses } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
-import { askSeed, isOtherLoopbackName, type SeedFinding, type SeedFindings } from './seed-survey.js';
+import { askSeed, isOtherLoopbackName, isRefusal, type SeedFinding, type SeedFindings } from './seed-survey.js';
 
 /** Options for `Seeds`. */
 interface SeedsOptions {
@@ -34,7 +34,7 @@ export interface SeedHello extends Pick<SeedAddress, 'label' | 'ip'> {
 
 type AskedSeed = SeedAddress & { readonly finding: SeedFinding };
 
-/** A seed that does not answer within this time counts as silent (ms). */
+/** A seed that does not answer within this time counts as silent, unless it is known to be slow (ms). */
 const SURVEY_TIMEOUT_MS = 1_000;
 const SELF: SeedFinding = { kind: 'self' };
 
@@ -48,6 +48,8 @@ export class Seeds {
   readonly #ownPlaces = new Set<string>();
   /** The seeds that led only to this node when they were last asked. */
   readonly #onlySelf = new Set<string>();
+  /** The places that have answered after `SURVEY_TIMEOUT_MS`, and have not failed a dial since. */
+  readonly #slowPlaces = new Set<string>();
 
   constructor(options: SeedsOptions) {
     this.#options = options;
@@ -96,7 +98,7 @@ export class Seeds {
   async #ask(seed: string): Promise<AskedSeed[]> {
     const { incarnation, own } = this.#options;
     const asking = (await this.#placesOf(seed)).map(async (place) => {
-      const key = `${seed} ${place.ip ?? ''}`;
+      const key = placeKey(seed, place.ip);
       const finding = this.#ownPlaces.has(key) ? SELF : await askSeed(place.hello, incarnation);
       const isSelf = finding.kind === 'self' || (finding.kind === 'silent' && isOtherLoopbackName(seed, own));
       if (isSelf) this.#ownPlaces.add(key);
@@ -132,15 +134,41 @@ export class Seeds {
     }
   }
 
-  /** @throws Unreachable, Timeout, Aborted, or the node's refusal */
+  /**
+   * A seed that drops all packets must not hold up each survey for the whole timeout of a dial. But a distant or busy
+   * seed needs that time: TCP, TLS, the upgrade and the hello take four round trips. So a dial outlives its survey, and
+   * a late answer makes the next surveys wait. That answer is not used, since it may be older than the next question.
+   *
+   * @throws Unreachable, Timeout, Aborted, or the node's refusal
+   */
   #helloAt(address: string, ip: string | undefined): Promise<Hello> {
-    const { runtime, links, signal } = this.#options;
+    const { runtime, signal } = this.#options;
+    if (this.#slowPlaces.has(placeKey(address, ip))) return this.#dial(address, ip);
     const expired = (): Error =>
       timedOut('survey of the seeds', SURVEY_TIMEOUT_MS, { message: `${address} does not say what it is` });
-    return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, async (dialSignal) => {
-      const link = await links.dialForJoin(address, dialSignal, ip);
-      link.close();
-      return link.hello;
-    });
+    return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, () => this.#dial(address, ip));
   }
+
+  async #dial(address: string, ip: string | undefined): Promise<Hello> {
+    const { runtime, links, signal } = this.#options;
+    const key = placeKey(address, ip);
+    const lateFromMs = runtime.now() + SURVEY_TIMEOUT_MS;
+    const answered = (): void => {
+      if (runtime.now() >= lateFromMs) this.#slowPlaces.add(key);
+    };
+    try {
+      const link = await links.dialForJoin(address, signal, ip);
+      link.close();
+      answered();
+      return link.hello;
+    } catch (error) {
+      if (isRefusal(toFlotillaError(error))) answered();
+      else this.#slowPlaces.delete(key);
+      throw error;
+    }
+  }
+}
+
+function placeKey(seed: string, ip: string | undefined): string {
+  return `${seed} ${ip ?? ''}`;
 }

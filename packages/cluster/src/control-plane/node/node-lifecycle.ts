@@ -65,6 +65,7 @@ export class NodeLifecycle extends Lifecycle {
   /** The id of the cluster that this node is about to found. */
   #foundingId: string | undefined;
   #log: LogEngine | undefined;
+  #knownSeeds: Seeds | undefined;
   #acceptClient: ((connection: Connection) => void) | undefined;
   #checkClient: PeerLinksOptions['checkClient'];
   #greeting: PeerLinksOptions['greeting'];
@@ -169,7 +170,7 @@ export class NodeLifecycle extends Lifecycle {
     const { signal } = this.#abort;
     const rivals = new RivalClusters({
       runtime,
-      seeds: this.#newSeeds(),
+      seeds: this.#seeds,
       self: { clusterId, incarnation: this.incarnation, addresses: this.addresses },
       replaces: this.#record.recovery?.replaces,
       signal,
@@ -187,11 +188,13 @@ export class NodeLifecycle extends Lifecycle {
       });
   }
 
-  #newSeeds(): Seeds {
+  /** All steps of a start share the seeds, so that none has to find out again which are slow. Use it after `open`. */
+  get #seeds(): Seeds {
     const { runtime, links, config, incarnation } = this;
     // `config.listen` differs from `listening` if it has the port 0.
     const own = [...this.addresses, ...this.listening, ...config.listen];
-    return new Seeds({ runtime, links, seeds: config.seeds, own, incarnation, signal: this.#abort.signal });
+    const { signal } = this.#abort;
+    return (this.#knownSeeds ??= new Seeds({ runtime, links, seeds: config.seeds, own, incarnation, signal }));
   }
 
   #newBootstrap(): ClusterBootstrap {
@@ -202,7 +205,7 @@ export class NodeLifecycle extends Lifecycle {
       config: this.config,
       incarnation: this.incarnation,
       addresses: this.addresses,
-      seeds: this.#newSeeds(),
+      seeds: this.#seeds,
       spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
       lifecycle: this,
       links: this.links,
@@ -232,7 +235,6 @@ export class NodeLifecycle extends Lifecycle {
     this.#abort.signal.throwIfAborted();
     const log = this.#log;
     if (log === undefined) throw this.#notMember();
-    const seeds = this.#newSeeds();
     const member = new ClusterMember({
       ...this.#options,
       config: this.config,
@@ -252,7 +254,7 @@ export class NodeLifecycle extends Lifecycle {
       traffic: this.traffic,
       memory: () => this.measureMemory?.(),
       onEvent: this.#emit,
-      surveySeeds: () => seeds.survey(),
+      surveySeeds: () => this.#seeds.survey(),
       ready: () => {
         if (isBeingFounded(this.view.state)) this.to({ phase: 'bootstrapping', waitingFor: FIRST_REPLICAS });
         else this.to({ phase: 'ready', nodes: memberCount(this.view.state) });

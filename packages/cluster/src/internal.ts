@@ -46,6 +46,7 @@ export {
   retriesOf,
   spiffeIdsOf,
   stopReplica,
+  whenVoting,
 } from './control-plane/member-access.js';
 export type { HealingGuide, HealingPlan } from './host/healing/healing-guide.js';
 export { type PeerRequests, RequestId, type RequestKind } from './host/peers/peer-requests.js';

@@ -13,7 +13,10 @@ import type { Machines, MachinesByName } from './named-machines.js';
 export interface Member<M extends AnyMachine> extends Instances<M>, MemberChanges, AsyncDisposable {
   /** The node itself: status, metrics, members and groups. */
   readonly node: ClusterNode;
-  /** Resolves once this member serves; rejects with what made it fail. Calls wait for that by themselves. */
+  /**
+   * Resolves once this member serves; rejects with what made it fail. Calls wait for that by themselves. A member that
+   * joins two others also waits until it votes, so that one of them may then stop.
+   */
   ready(wait?: AbortSignal | CallOptions): Promise<void>;
   /** What `/readyz` would answer now, for a health route of the program. */
   readiness(): Readiness;

@@ -1,5 +1,7 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
 import type { FlotillaError } from '@flotilla/errors';
+import { waitUntil } from '../host/async/waits.js';
+import { abortedByCaller, nodeStops } from '../host/errors.js';
 import type { Retries } from '../host/session/retries.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { ManualMoves } from './admin/manual-moves.js';
@@ -14,6 +16,26 @@ import { retriesIn } from './node/key-calls.js';
 /** The other members of a node's cluster; undefined until it belongs to one. */
 export function peersOf(node: ClusterNode): Peers | undefined {
   return node.internals().member?.peers;
+}
+
+/** Like `whenReady`, but also waits until the node votes in the groups that need it: see `ThirdVoterWait`. */
+export async function whenVoting(node: ClusterNode, signal?: AbortSignal): Promise<void> {
+  const lifecycle = node.internals();
+  await lifecycle.whenReady(signal);
+  const { thirdVoter } = lifecycle.requireMember().control;
+  await waitUntil({
+    watch: (listener) => {
+      const ends = [lifecycle.watch(listener), thirdVoter.watch(listener)];
+      return () => ends.forEach((unwatch) => unwatch());
+    },
+    check: () => {
+      if (lifecycle.failure !== undefined) throw lifecycle.failure;
+      if (lifecycle.state.phase === 'stopping') throw nodeStops();
+      return thirdVoter.isDone || undefined;
+    },
+    signal,
+    aborted: () => abortedByCaller('waiting for the node to vote', signal),
+  });
 }
 
 /** See `ManualMoves.isolate`. */

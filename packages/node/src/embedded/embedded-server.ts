@@ -80,7 +80,10 @@ export interface ServeOptions
 export interface EmbeddedServer extends AsyncDisposable {
   /** The node itself: status, readiness, metrics, members, events. */
   readonly node: ClusterNode;
-  /** Resolves once the server serves; rejects with what made it fail. It has no timeout by default. */
+  /**
+   * Resolves once the server serves; rejects with what made it fail. It has no timeout by default. A server that joins
+   * two others also waits until it votes, so that one of them may then stop.
+   */
   ready(wait?: AbortSignal | CallOptions): Promise<void>;
   /** What `/readyz` would answer now, for a health route of the program. */
   readiness(): Readiness;

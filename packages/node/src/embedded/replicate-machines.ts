@@ -81,9 +81,7 @@ export async function replicateMachines(options: TypedOptions): Promise<MemberOf
   return memberOf({
     machines,
     server,
-    tenants: new Map(
-      [...(databases?.byName.keys() ?? [])].map((name) => [name, tenantsOnMember(name, started, server)]),
-    ),
+    tenants: new Map([...(databases?.byName.keys() ?? [])].map((name) => [name, tenantsOnMember(name, started)])),
     client: (call) => gateway.connected ?? gateway.client(call),
     gate: started.lifecycle.calls,
   });

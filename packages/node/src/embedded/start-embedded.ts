@@ -1,8 +1,7 @@
 import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotilla/cluster';
-import { groupStopped, knownOptions } from '@flotilla/cluster/internal';
+import { groupStopped, knownOptions, whenVoting } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import {
-  aborted,
   check,
   checkOptions,
   FLAG,
@@ -15,7 +14,6 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
-import { onAbort } from '@flotilla/runtime';
 import { backupSettingsOf } from '../backups/backups-option.js';
 import { closeInOrder } from '../cleanup-stack.js';
 import { parseAllowedHosts } from '../http/http-address.js';
@@ -30,7 +28,7 @@ import { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import { EMBEDDED_OPTION_NAMES, embeddedConfig } from './embedded-config.js';
 import { callProgram } from './embedded-log.js';
 import { type Program, startInProgram } from './start-in-program.js';
-import { waitingForStart } from './wait-for-start.js';
+import { waitingForStart, whenServing } from './wait-for-start.js';
 
 const RULES: Rules = {
   allowedOrigins: LIST,
@@ -84,19 +82,12 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
 }
 
 /** What a program may use of its server. */
-export function embeddedServerOf({ open, client, readiness, stop }: StartedNode): EmbeddedServer {
-  const { node, reloader, files } = open;
-  const tenants = files.kept;
+export function embeddedServerOf(started: StartedNode): EmbeddedServer {
+  const { open, client, readiness, stop } = started;
+  const { node, reloader } = open;
   const ready = async (signal?: AbortSignal): Promise<void> => {
-    await node.whenReady(signal);
-    if (tenants === undefined) return;
-    await new Promise<void>((resolve, reject) => {
-      const abort = (): void =>
-        reject(aborted('ready was aborted by the caller', { outcome: 'definite', cause: signal?.reason }));
-      if (signal?.aborted === true) return abort();
-      const unwatch = signal && onAbort(signal, abort);
-      void tenants.accepted.then(resolve, reject).finally(unwatch);
-    });
+    await whenServing(started, signal);
+    await whenVoting(node, signal);
   };
   return {
     node,

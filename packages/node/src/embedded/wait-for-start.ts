@@ -2,8 +2,23 @@ import type { CallOptions } from '@flotilla/client';
 import type { Readiness } from '@flotilla/cluster';
 import { checkWait } from '@flotilla/cluster/internal';
 import { aborted, SIGNAL, timedOut } from '@flotilla/errors/internal';
-import { withDeadline } from '@flotilla/runtime';
+import { onAbort, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { StartedNode } from '../server/start-node.js';
+
+/** Resolves once the server takes calls, and its migrations have passed their check. */
+export async function whenServing({ open: { node, files } }: StartedNode, signal?: AbortSignal): Promise<void> {
+  const tenants = files.kept;
+  await node.whenReady(signal);
+  if (tenants === undefined) return;
+  await new Promise<void>((resolve, reject) => {
+    const abort = (): void =>
+      reject(aborted('ready was aborted by the caller', { outcome: 'definite', cause: signal?.reason }));
+    if (signal?.aborted === true) return abort();
+    const unwatch = signal && onAbort(signal, abort);
+    void tenants.accepted.then(resolve, reject).finally(unwatch);
+  });
+}
 
 /** Makes a function that waits for a server's start take options, or a signal alone. It has no timeout by default. */
 export function waitingForStart<T>(

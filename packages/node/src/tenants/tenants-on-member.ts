@@ -17,7 +17,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { TenantCopies } from '@flotilla/machine';
 import { checkTenantKey, ownTenants, setsTimers, vacuumTenant } from '@flotilla/tenants/internal';
-import type { EmbeddedServer } from '../embedded/embedded-server.js';
+import { waitingForStart, whenServing } from '../embedded/wait-for-start.js';
 import { parsePath } from '../files/parse-path.js';
 import { choosePoint, fileAt, LOCATION, POINT_OPTION_NAMES } from '../restore/chosen-point.js';
 import type { StartedNode } from '../server/start-node.js';
@@ -28,11 +28,7 @@ const READY_MS = 60_000;
 const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
 
 /** What `member.machine(name)` gives for a database. */
-export function tenantsOnMember(
-  name: string,
-  started: StartedNode,
-  server: EmbeddedServer,
-): Tenants<TenantTypes> & TenantCopies {
+export function tenantsOnMember(name: string, started: StartedNode): Tenants<TenantTypes> & TenantCopies {
   const [{ gateway, node, files, backups }, gate] = [started.open, started.lifecycle.calls];
   const [accepted, database] = [files.kept?.accepted, files.databases.get(name)];
   invariant(accepted !== undefined && database !== undefined, 'a member with a database keeps files from its start');
@@ -44,9 +40,10 @@ export function tenantsOnMember(
   );
   const client = (wait: InstanceOptions): FlotillaClient | Promise<FlotillaClient> =>
     refusal === undefined ? (gateway.connected ?? gateway.client(wait)) : Promise.reject(refusal);
+  const serving = waitingForStart('ready', (signal) => whenServing(started, signal), started.readiness);
   /** Only then do the leaders know this member's migrations. */
   const untilAccepted = ({ signal, timeoutMs = READY_MS }: InstanceOptions = {}): Promise<void> =>
-    isAccepted ? accepted : server.ready({ timeoutMs, ...(signal && { signal }) });
+    isAccepted ? accepted : serving({ timeoutMs, ...(signal && { signal }) });
   const tenants = ownTenants({ name, code: database.runner.code, client, node: () => node.nodeId, gate });
   return {
     ...tenants,

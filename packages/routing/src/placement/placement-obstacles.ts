@@ -2,7 +2,7 @@ import { METADATA_GROUP } from '../routing-table/routing-table.js';
 import { nodesInState } from '../topology/topology.js';
 import { hasQuorum, newcomers } from './group-progress.js';
 import { FILL, shareOf, type Shortage, shortageText, useText } from './memory-ledger.js';
-import { PlacementRule } from './placement-rule.js';
+import { type PlacementInput, PlacementRule } from './placement-rule.js';
 import type { ReplicaPlanInput } from './planned-move.js';
 
 /** The most groups that one sentence lists. */
@@ -49,6 +49,12 @@ export function blockedRemovals(input: ReplicaPlanInput): { readonly node: numbe
     if (cause === undefined) return [];
     return { node, reason: `the removal of node ${node} cannot end: ${cause}, or run "flotilla members keep ${node}"` };
   });
+}
+
+/** The groups that a node has the space to take, each by itself, if they lack a replica. */
+export function fittingGroups(input: PlacementInput, node: number): number[] {
+  const rule = new PlacementRule(input);
+  return [...input.targets.keys()].filter((group) => rule.fits(group, node));
 }
 
 /** What holds a draining node, and the cure; undefined if the node will leave by itself. */

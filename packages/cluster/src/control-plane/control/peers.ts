@@ -58,6 +58,11 @@ export class Peers {
     return node === this.nodeId || this.#options.links.isConnected(node);
   }
 
+  /** Whether a node is not connected, because the last dial has failed or the connection was lost. */
+  hasLinkFailed(node: number): boolean {
+    return this.#options.links.report().some((link) => link.node === node && link.error !== undefined);
+  }
+
   /** Whether a node is alive, by its heartbeats. This node always is. */
   isAlive(node: number): boolean {
     return node === this.nodeId || this.#options.liveness.isAlive(node);

@@ -28,6 +28,8 @@ import { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { StartCatchUp } from '../progress/start-catch-up.js';
 import { SteadyPresence } from '../progress/steady-presence.js';
+import { ThirdPlaces } from '../progress/third-places.js';
+import { ThirdVoterWait, type ThirdVoterWaitOptions } from '../progress/third-voter-wait.js';
 import { TrailingVoters } from '../progress/trailing-voters.js';
 import { reportMemberships } from '../placement/membership-reports.js';
 import { PlacementDriver } from '../placement/placement-driver.js';
@@ -47,6 +49,7 @@ export interface ControlPlaneOptions
   extends
     Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors' | 'presence'>,
     Pick<FirstReplicasOptions, 'surveySeeds'>,
+    Pick<ThirdVoterWaitOptions, 'isRestart'>,
     Registration {
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
@@ -69,6 +72,8 @@ export class ControlPlane implements GroupObserver {
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
   readonly catchUp: StartCatchUp;
+  readonly thirdPlaces: ThirdPlaces;
+  readonly thirdVoter: ThirdVoterWait;
   readonly trailing: TrailingVoters;
   readonly #options: ControlPlaneOptions;
   readonly #preference: LeaderPreference | undefined;
@@ -133,7 +138,10 @@ export class ControlPlane implements GroupObserver {
     const firstReplicas = new FirstReplicas(context);
     const splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
-    this.catchUp = new StartCatchUp(options);
+    const thirdPlaces = new ThirdPlaces({ ...options, loads: rebalancer.loads });
+    this.thirdPlaces = thirdPlaces;
+    this.thirdVoter = new ThirdVoterWait({ ...context, thirdPlaces });
+    this.catchUp = new StartCatchUp({ ...options, thirdPlaces });
     this.trailing = new TrailingVoters(options);
 
     this.#steps = [
@@ -147,6 +155,7 @@ export class ControlPlane implements GroupObserver {
       (pass) => splits.reconcile(pass),
       (pass) => repairs.reconcile(pass),
       (pass) => this.catchUp.reconcile(pass),
+      (pass) => this.thirdVoter.reconcile(pass),
       (pass) => this.trailing.reconcile(pass),
       (pass) => presence.reconcile(pass),
       (pass) => this.deadServers.reconcile(pass),

@@ -242,6 +242,7 @@ export class NodeLifecycle extends Lifecycle {
       incarnation: this.incarnation,
       hostEpoch: this.hostEpoch,
       addresses: this.addresses,
+      isRestart: this.#record.clusterId !== undefined,
       isRestored: this.#record.recovery !== undefined,
       view: this.view,
       epoch: this.epoch,

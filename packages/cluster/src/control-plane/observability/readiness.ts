@@ -72,7 +72,7 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
 
 function replicasCheck(member: ClusterMember | undefined, groups: readonly GroupStatus[]): ReadinessCheck {
   if (member === undefined) return { name: 'replicas', ok: false, detail: 'not open yet' };
-  const { catchUp } = member.control;
+  const { catchUp, thirdPlaces } = member.control;
   if (catchUp.isDone) return { name: 'replicas', ok: true, detail: 'caught up after the start' };
   const pending = groups.filter(({ group }) => catchUp.isPending(group));
   const listed = pending.slice(0, LISTED_MAX).map(({ group, appliedIndex }) => {
@@ -80,6 +80,8 @@ function replicasCheck(member: ClusterMember | undefined, groups: readonly Group
     return `group ${group} ${target === undefined ? 'waits for its leader' : `at entry ${appliedIndex} of ${target}`}`;
   });
   if (pending.length > LISTED_MAX) listed.push(`and ${pending.length - LISTED_MAX} more`);
+  const lacking = thirdPlaces.groups.length;
+  if (lacking > 0) listed.push(`${lacking} of the groups still need this server as their third voter`);
   return {
     name: 'replicas',
     ok: false,

@@ -1,11 +1,12 @@
-import { votersMax } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
+import type { ThirdPlaces } from './third-places.js';
 import { trailLimitMs } from './trailing-voters.js';
 
-interface StartCatchUpOptions extends Pick<ControlContext, 'config' | 'groups' | 'peers' | 'view' | 'stopping'> {
+interface StartCatchUpOptions extends Pick<ControlContext, 'config' | 'groups' | 'stopping'> {
   /** Whether this node has the cluster's metadata. */
   readonly isReady: () => boolean;
+  readonly thirdPlaces: ThirdPlaces;
 }
 
 interface Round {
@@ -45,7 +46,7 @@ export class StartCatchUp {
 
   reconcile(pass: Pass): void {
     if (this.#isDone) return;
-    const { config, groups, isReady } = this.#options;
+    const { config, groups, isReady, thirdPlaces } = this.#options;
     const round = (this.#round ??= { startMs: pass.nowMs, applied: this.#applied(), done: new Set() });
     const pending = groups.groupIds().filter((group) => !round.done.has(group));
     for (const group of pending) {
@@ -54,27 +55,12 @@ export class StartCatchUp {
         round.done.add(group);
       });
     }
-    if (pending.length > 0 || !isReady() || this.#isMissingVoter()) return;
+    if (pending.length > 0 || !isReady()) return;
+    thirdPlaces.check(pass);
+    if (thirdPlaces.groups.length > 0) return;
     this.#isDone = pass.nowMs - round.startMs <= trailLimitMs(config) || this.#applied() === round.applied;
     this.#round = undefined;
     pass.runAt(pass.nowMs);
-  }
-
-  /**
-   * Two of three seeds found a cluster whose groups survive no failure until the third votes. If that one were ready
-   * before, an operator would stop one of the others.
-   */
-  #isMissingVoter(): boolean {
-    const { view, peers } = this.#options;
-    const { routing, targets, topology, replicationFactor, movesPaused } = view.state;
-    const own = topology.nodes.get(peers.nodeId);
-    if (movesPaused || own?.voter !== true || (own.state !== 'active' && own.state !== 'joining')) return false;
-    return [...routing.groups.values()].some(({ group, voters }) => {
-      if (voters.length !== 2 || voters.includes(own.id)) return false;
-      // The third place may be that of a member which has died.
-      const wanted = targets.get(group)?.voters ?? [];
-      return wanted.includes(own.id) || (wanted.length === 2 && votersMax(group, replicationFactor) > 2);
-    });
   }
 
   #catchUp(group: number): Promise<unknown> {

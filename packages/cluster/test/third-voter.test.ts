@@ -63,9 +63,9 @@ test('a third seed does not wait for groups that it has no space for', async () 
   const { world, a, b, c } = await twoFounders();
   const replicas = new Map([[1, new Map([['data', 900]])]]);
   for (const { node } of [a, b])
-    node.internals().measureMemory = () => ({ quotas: [{ quota: 'data', used: 900, limit: 9_000 }], replicas });
+    node.measureMemory(() => ({ quotas: [{ quota: 'data', used: 900, limit: 9_000 }], replicas }));
   const node = await c.start();
-  node.internals().measureMemory = () => ({ quotas: [{ quota: 'data', used: 0, limit: 1_000 }], replicas: new Map() });
+  node.measureMemory(() => ({ quotas: [{ quota: 'data', used: 0, limit: 1_000 }], replicas: new Map() }));
   await world.settle(whenVoting(node));
   expect(votersOf(a)).toEqual([3, 2, 3]);
   await world.until(() => node.readiness().every(({ ok }) => ok));

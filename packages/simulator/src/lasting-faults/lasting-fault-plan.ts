@@ -12,6 +12,8 @@ import { Prng } from '@flotilla/runtime/virtual';
  *   one.
  * - `cramped-newcomer`: such a server joins.
  * - `tight-disks`: the fullest disk is at 85 % from now on, and the others are as large.
+ * - `full-metadata-leader`: another program fills the disk of the server that leads group 0, whichever computer the
+ *   fault names. Its log keeps the space that it has, so it goes on leading. No drawn plan has this fault.
  * - `damaged-snapshots`: a bit flips in each of its stored snapshots of data groups.
  * - `broken-replica`: one of its state machines throws.
  * - `damaged-replica`: one of its states throws, until the state is replaced by a peer's.
@@ -20,7 +22,7 @@ import { Prng } from '@flotilla/runtime/virtual';
  * - `stopped-large-group`: the same, for a group that has just become large enough to be split.
  * - `stopped-in-split`: the same, just after the operator has asked for a split.
  */
-export type LastingFaultKind = (typeof KINDS | typeof KINDS_IN_MEMORY)[number];
+export type LastingFaultKind = (typeof KINDS | typeof KINDS_IN_MEMORY)[number] | 'full-metadata-leader';
 
 const KINDS = [
   'dead-server',

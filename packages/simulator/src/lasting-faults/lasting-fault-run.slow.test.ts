@@ -24,3 +24,9 @@ test('faults that strike the repair of groups in memory do no harm', async () =>
   const plan = { seed: 1, nodes: 5, groups: 6, movesMax: 2, state: 'memory', faults } as const;
   expect((await new LastingFaultRun(plan).run()).violation).toBeUndefined();
 });
+
+test('all groups leave the leader of group 0 if its disk stays full', async () => {
+  const faults = [{ kind: 'full-metadata-leader', computer: 'n1', afterMs: 5_000 }] as const;
+  const plan = { seed: 1, nodes: 4, groups: 6, movesMax: 2, state: 'memory', faults } as const;
+  expect((await new LastingFaultRun(plan).run()).violation).toBeUndefined();
+});

@@ -267,6 +267,7 @@ export class LastingFaultRun {
       const computer = this.#cluster.computerOf(id);
       const node = computer === undefined ? undefined : this.#cluster.node(computer).running;
       if (computer === undefined || node === undefined) return `counts on the dead node ${id}`;
+      if (this.#faults.full.has(computer)) return `counts on ${computer}, whose disk is full`;
       if (group !== METADATA_GROUP && this.#faults.flapping.has(computer)) return `counts on ${computer}, which flaps`;
       const isStopped = node.groupStatuses().some((status) => status.group === group && status.stopped !== undefined);
       if (isStopped || (group !== METADATA_GROUP && this.#machines.isHopeless(computer, group)))

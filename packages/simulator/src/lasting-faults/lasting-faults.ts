@@ -23,6 +23,8 @@ export class LastingFaults {
   readonly flapping: Set<string> = new Set();
   /** The computers that can store no snapshot. */
   readonly cramped: Set<string> = new Set();
+  /** The computers whose disks are full. */
+  readonly full: Set<string> = new Set();
   readonly #cluster: SimulatedCluster;
   readonly #machines: BrokenMachines;
   readonly #prng: Prng;
@@ -58,6 +60,8 @@ export class LastingFaults {
         return this.#addCramped();
       case 'tight-disks':
         return this.#tightenDisks();
+      case 'full-metadata-leader':
+        return this.#fill(cluster.leader(METADATA_GROUP) ?? node);
       case 'damaged-snapshots':
         return damageSnapshots(node);
       case 'broken-replica':
@@ -78,7 +82,7 @@ export class LastingFaults {
   /** Ends all faults, except that dead servers stay dead. */
   mend(): void {
     this.#machines.mendAll();
-    for (const set of [this.slow, this.flapping, this.cramped]) set.clear();
+    for (const set of [this.slow, this.flapping, this.cramped, this.full]) set.clear();
     for (const { disk } of this.#cluster.nodes.values()) disk.relieve(HOLDER);
   }
 
@@ -115,6 +119,18 @@ export class LastingFaults {
       fault: ({ operation, path }) =>
         operation === 'writeAt' && isDataSnapshot(path) ? { kind: 'fail', code: 'StorageFull' } : undefined,
     });
+  }
+
+  /** The small segments of a simulated log would be used up at once. Those of a real log last for a long time. */
+  #fill({ name, disk }: SimulatedNode): void {
+    this.full.add(name);
+    disk.trouble({
+      holder: HOLDER,
+      fault: ({ operation, path }) =>
+        operation === 'writeAt' && /(snapshots|catalog)/.test(path) ? { kind: 'fail', code: 'StorageFull' } : undefined,
+    });
+    // The server notices at the next change of the cluster, which it cannot save.
+    this.#ask('a reserved id', this.#cluster.readyNode()?.members.add());
   }
 
   #addCramped(): void {

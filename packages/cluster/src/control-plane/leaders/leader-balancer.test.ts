@@ -197,3 +197,19 @@ test.for([
     expect([...optional]).toEqual([isOptional]);
   },
 );
+
+test.for([
+  { why: 'a move takes it out of the group', target: [3, 4], full: [], leader: 3 },
+  { why: 'its disk is full', target: [1, 2, 3], full: [1, 2], leader: 3 },
+  { why: 'all disks are full', target: [1, 2, 3], full: [1, 2, 3], leader: 1 },
+  { why: 'only the disk of another voter is full', target: [1, 2, 3], full: [2], leader: 1 },
+])('node $leader leads group 0 after node 1 has found that $why', async ({ target, full, leader }) => {
+  const world = new VirtualWorld({ seed: 1 });
+  const state = stateOf(1, ['active', 'active', 'active']);
+  const targets = new Map([[0, { ...state.routing.groups.get(0)!, voters: target }]]);
+  const leaders = new Map([[0, 1]]);
+  const { balancer } = startBalancer(world, { ...state, targets }, leaders);
+  balancer.noteDisks([1, 2, 3].map((node) => ({ node, cannotWrite: new Set<number>(full).has(node) })));
+  await world.advance(5_000);
+  expect(leaders.get(0)).toBe(leader);
+});

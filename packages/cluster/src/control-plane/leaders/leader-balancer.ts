@@ -7,6 +7,7 @@ import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
+import type { NodeLoad } from '../rebalancer/node-load.js';
 import type { KnownLeaders } from './known-leaders.js';
 import type { LeaderPreference } from './leader-preference.js';
 
@@ -56,6 +57,8 @@ export class LeaderBalancer {
   readonly #cooldownUntilMs = new Map<number, number>();
   #loads: ReadonlyMap<number, number> = new Map();
   #pinned: ReadonlyMap<number, number> = new Map();
+  /** Whether each node that answered the last sweep of this leader could write. */
+  #canWrite: ReadonlyMap<number, boolean> = new Map();
   /** Whether a plan has yet to find that these loads need no transfer. */
   #hasNewLoads = false;
   /** The transfers by load that are planned, and have not begun. */
@@ -83,6 +86,11 @@ export class LeaderBalancer {
     this.#pinned = leaders;
   }
 
+  /** Takes the answers of a sweep. */
+  noteDisks(loads: readonly Pick<NodeLoad, 'node' | 'cannotWrite'>[]): void {
+    this.#canWrite = new Map(loads.map(({ node, cannotWrite }) => [node, cannotWrite !== true]));
+  }
+
   reconcile(pass: Pass): void {
     const { metadata, electionTimeoutMs, preference } = this.#options;
     preference?.notice(pass.changes);
@@ -101,6 +109,7 @@ export class LeaderBalancer {
       preference?.moved(group);
       this.#nextPlanMs = pass.nowMs;
     }
+    if (!metadata.acting && this.#canWrite.size > 0) this.#canWrite = new Map();
     if (!metadata.acting || !pass.isDue(Math.max(this.#quietFromMs, this.#nextPlanMs))) return;
     this.#nextPlanMs = pass.nowMs + electionTimeoutMs;
     pass.runAt(this.#nextPlanMs);
@@ -186,12 +195,22 @@ export class LeaderBalancer {
     return new Set(active.filter((node) => mayLead(node) && !metadata.state.cordons.has(node)));
   }
 
-  /** If this node is draining or cordoned, it also gives up the leadership of group 0. */
+  /**
+   * This node hands group 0 over if it is draining or cordoned, or if a move takes it out of that group: a leader cannot
+   * replace itself. With a full disk, it does not wait for that move, since the next leader has to wait
+   * `replaceDeadAfterMs` anew before it moves the data groups away.
+   */
   #planOwnHandover(eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
     const { nodeId, metadata } = this.#options;
     const { topology, routing, cordons } = metadata.state;
-    if (topology.nodes.get(nodeId)?.state !== 'draining' && !cordons.has(nodeId)) return [];
-    const to = routing.groups.get(METADATA_GROUP)?.voters.find((voter) => eligible.has(voter));
+    const staying = stayingVoters(metadata.state, METADATA_GROUP);
+    // Only a voter that is known to write is better than a full one. Otherwise full nodes would take turns for ever.
+    const successors = staying.filter((voter) => this.#canWrite.get(voter) === true);
+    const isBarred = topology.nodes.get(nodeId)?.state === 'draining' || cordons.has(nodeId);
+    if (isBarred || !staying.includes(nodeId)) successors.push(...staying);
+    else if (this.#canWrite.get(nodeId) !== false) return [];
+    if (isBarred) successors.push(...(routing.groups.get(METADATA_GROUP)?.voters ?? []));
+    const to = successors.find((voter) => eligible.has(voter));
     return to === undefined ? [] : [{ group: METADATA_GROUP, from: nodeId, to }];
   }
 

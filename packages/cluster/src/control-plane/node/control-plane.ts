@@ -123,6 +123,7 @@ export class ControlPlane implements GroupObserver {
     };
     const slow = new SlowServers();
     const measured = (loads: readonly NodeLoad[]): void => {
+      balancer.noteDisks(loads);
       const { state } = metadata;
       const change = state.level < FeatureLevel.cordons ? undefined : slow.judge(state, loads, runtime.now());
       if (change === undefined) return;

@@ -66,6 +66,35 @@ class SizedCluster {
 }
 
 describe('a server with little memory', () => {
+  test.each([30_000, 0])('takes the groups that fit after its disk was lost, and says so (interval %i)', async (ms) => {
+    const cluster = new SizedCluster({ rebalanceIntervalMs: ms });
+    const { world } = cluster;
+    const shortages = () => world.leader(0)?.node.status().membersWithoutSpace ?? [];
+    await cluster.found('a', 'b', 'c');
+    await world.node('c').stop();
+    world.node('c').wipe();
+    const fresh = await cluster.add('c', 4.5 * MIB);
+    await world.until(() => shortages().length > 0);
+    expect(cluster.votesOf(fresh)).toBe(3);
+    expect(shortages()).toMatchObject([{ node: fresh, groups: [expect.any(Number)] }]);
+
+    cluster.groupBytes = MIB / 2;
+    await world.until(() => cluster.members().length === 3 && shortages().length === 0);
+    expect(cluster.votesOf(fresh)).toBe(4);
+  });
+
+  test('is reported while it stays empty because no group fits', async () => {
+    const cluster = new SizedCluster();
+    const shortages = () => cluster.world.leader(0)?.node.status().membersWithoutSpace;
+    await cluster.found('a', 'b', 'c');
+    const small = await cluster.add('d', 1.5 * MIB);
+    await cluster.rest();
+    expect(shortages()).toMatchObject([{ node: small, groups: [] }]);
+    cluster.groupBytes = MIB / 2;
+    await cluster.rest();
+    expect(shortages()).toEqual([]);
+  });
+
   test('gets only the replicas that fit, fails a removal that would not fit, and sheds replicas when data grows', async () => {
     const cluster = new SizedCluster({ rebalanceIntervalMs: 3_600_000 });
     const { world } = cluster;

@@ -42,7 +42,7 @@ export {
 } from './placement/load-exchange.js';
 export { targetAfterStep } from './placement/membership-plan.js';
 export { DISK_QUOTA, FILL, isShortOfMemory } from './placement/memory-ledger.js';
-export { blockedRemovals, fittingGroups } from './placement/placement-obstacles.js';
+export { blockedRemovals, fittingGroups, membersWithoutSpace } from './placement/placement-obstacles.js';
 export { type GroupTarget, targetsAfter } from './placement/replica-move.js';
 export { planReplicaLoad, type PlanScope, type ReplicaLoadPlanInput, ReplicaPlan } from './placement/replica-plan.js';
 export { hasSpareHome, planMetadataRefill, planMigration, planReplicaCount } from './placement/requested-plans.js';

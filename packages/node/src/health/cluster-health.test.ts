@@ -216,6 +216,8 @@ describe('the health names', () => {
     [{ stuckReplicas: [stuck, { ...stuck, group: 0 }] }, ['degraded', 'replica_stuck']],
     [{ stuckReplicas: [{ ...stuck, retryInMs: 5_000 }] }, ['healthy', 'move_failed']],
     [{ probations: [{ node: 3, reason: 'outages', endsInMs: 5_000 }] }, ['healthy', 'node_on_probation']],
+    [{ stalledMoves: [1, 0].map((group) => ({ group, forMs: 60_000, reason: 'x' })) }, ['healthy', 'move_stalled']],
+    [{ membersWithoutSpace: [{ node: 3, groups: [1], reason: 'x' }] }, ['healthy', 'no_space_for_replicas']],
     [{ movesPaused: true }, ['healthy', 'moves_paused']],
     [{ blockedRemovals: [{ node: 3, reason: 'no space' }] }, ['healthy', 'removal_blocked']],
     [disk(9, 1), ['healthy', 'disk_low']],

@@ -13,9 +13,17 @@ const PROBATIONS: Readonly<Record<string, string>> = {
 export function moveProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const leader = latestReport(reports.filter(({ probations }) => probations !== undefined));
   const { stuckReplicas = [], probations = [], blockedRemovals = [] } = leader ?? {};
+  const { stalledMoves = [], membersWithoutSpace = [] } = leader ?? {};
   const paused = 'moves are paused: nothing is repaired, balanced or split until "flotilla rebalance resume"';
   return [
     ...stuckProblems(stuckReplicas, nameOf),
+    ...stalledProblems(stalledMoves),
+    ...membersWithoutSpace.map(({ node, groups, reason }) =>
+      problem('no_space_for_replicas', `${reason}. Give ${nameOf(node)} more space, or add a server`, {
+        nodes: [node],
+        groups,
+      }),
+    ),
     ...probations.map(({ node, reason, endsInMs }) => {
       const text = PROBATIONS[reason] ?? `is on probation (${reason}) for another`;
       return problem('node_on_probation', `${nameOf(node)} ${text} ${timeText(endsInMs)}`, { nodes: [node] });
@@ -23,6 +31,17 @@ export function moveProblems(reports: readonly NodeReport[], nameOf: NameOf): re
     ...blockedRemovals.map(({ node, reason }) => problem('removal_blocked', reason, { nodes: [node] })),
     ...(latestReport(reports)?.movesPaused === true ? [problem('moves_paused', paused)] : []),
   ];
+}
+
+/** One problem for each reason, with the time of the oldest move. */
+function stalledProblems(moves: NonNullable<NodeReport['stalledMoves']>): Problem[] {
+  return [...Map.groupBy(moves, ({ reason }) => reason)].map(([reason, some]) => {
+    const groups = some.map(({ group }) => group).sort((a, b) => a - b);
+    const time = timeText(Math.max(...some.map(({ forMs }) => forMs)));
+    return problem('move_stalled', `the move of ${groupList(groups)} has made no progress for ${time}: ${reason}`, {
+      groups,
+    });
+  });
 }
 
 /** One problem for each node's stuck replicas, and one for those that were given up. The oldest gives the details. */

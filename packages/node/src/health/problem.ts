@@ -29,6 +29,8 @@ export const SEVERITIES = {
   node_cordoned: 'warning',
   node_on_probation: 'warning',
   move_failed: 'warning',
+  move_stalled: 'warning',
+  no_space_for_replicas: 'warning',
   moves_paused: 'warning',
   removal_blocked: 'warning',
   quota_low: 'warning',

@@ -52,8 +52,7 @@ function withoutVoter(input: DeparturePlanInput, rule: PlacementRule, target: Gr
   const present = table.groups.get(group)?.voters ?? [];
   checkQuorum(reachable, group, present, `to take node ${remove} out`);
   const to = substituteFor(input, rule, group);
-  if (typeof to !== 'number')
-    throw noRoom(`node ${remove} cannot be ${replacement === undefined ? 'removed' : 'replaced'}`, to);
+  if (typeof to !== 'number') throw noRoom(refusalText(input, to), to);
   rule.apply({ group, from: remove, to });
   const voters = rule.votersOf(group);
   // Removing an unreachable voter does not reduce the failures that the group tolerates. A replacement promises more.
@@ -65,6 +64,16 @@ function withoutVoter(input: DeparturePlanInput, rule: PlacementRule, target: Gr
   const next = to === 0 || left.includes(to) ? left : [...left, to];
   checkQuorum(reachable, group, left.length === 0 ? voters : next, `once node ${remove} is out`);
   return { group, voters, learners: target.learners.filter((id) => id !== to) };
+}
+
+/** An operator who has named a replacement does not expect that another node lacks space. */
+function refusalText({ remove, replacement }: DeparturePlanInput, { node, group }: Shortage): string {
+  if (replacement === undefined) return `node ${remove} cannot be removed`;
+  if (node === replacement) return `node ${remove} cannot be replaced`;
+  return (
+    `node ${remove} cannot be replaced by node ${replacement} alone, which already holds group ${group} or cannot ` +
+    'take it now, so a further node must take that group'
+  );
 }
 
 /**

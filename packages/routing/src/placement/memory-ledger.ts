@@ -153,11 +153,12 @@ export function useText({ quota, used, limit }: QuotaUse): string {
   return `${bytesText(used)} of ${bytesText(limit)} (quota ${quota})`;
 }
 
-export function shortageText(shortage: Shortage): string {
+/** @param fill The share of a quota that the move may use */
+export function shortageText(shortage: Shortage, fill: number = FILL.required): string {
   const { node, group } = shortage;
   return (
     `node ${node} has no space for group ${group}: it would use ${useText(shortage)}, ` +
-    `and moves fill a node to ${FILL.required * 100} % at most`
+    `and moves ${fill < FILL.required ? 'for balance ' : ''}fill a node to ${fill * 100} % at most`
   );
 }
 

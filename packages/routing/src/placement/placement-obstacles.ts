@@ -4,6 +4,7 @@ import { hasQuorum, newcomers } from './group-progress.js';
 import { FILL, shareOf, type Shortage, shortageText, useText } from './memory-ledger.js';
 import { type PlacementInput, PlacementRule } from './placement-rule.js';
 import type { ReplicaPlanInput } from './planned-move.js';
+import type { ReplicaMove } from './replica-move.js';
 
 /** The most groups that one sentence lists. */
 const NAMED_MAX = 8;
@@ -48,6 +49,43 @@ export function blockedRemovals(input: ReplicaPlanInput): { readonly node: numbe
     const cause = removalObstacle(input, rule, node);
     if (cause === undefined) return [];
     return { node, reason: `the removal of node ${node} cannot end: ${cause}, or run "flotilla members keep ${node}"` };
+  });
+}
+
+/** A member that does not get some groups, with a sentence that says how much space it lacks. */
+interface MemberWithoutSpace {
+  readonly node: number;
+  readonly groups: readonly number[];
+  readonly reason: string;
+}
+
+/**
+ * The members that have no space for groups which lack a replica, and those that stay empty because no group fits.
+ * A member that is getting a replica is judged when that has arrived, since a copy takes space twice.
+ *
+ * @param planned The moves that are about to begin
+ */
+export function membersWithoutSpace(input: ReplicaPlanInput, planned: readonly ReplicaMove[]): MemberWithoutSpace[] {
+  const rule = new PlacementRule(input);
+  for (const move of planned) rule.apply(move);
+  const groups = [...input.targets.keys()].filter((group) => group !== METADATA_GROUP);
+  const lacking = groups.flatMap((group) => repairShortage(input, rule, group) ?? []);
+  const most = Math.max(...rule.candidates.map((node) => rule.groupsOf(node).size));
+  return rule.candidates.flatMap((node) => {
+    const held = [...rule.groupsOf(node)];
+    if (held.some((group) => !rule.votes(group, node))) return [];
+    const own = lacking.filter((shortage) => shortage.node === node);
+    const [repair] = shortagesText('a replica is missing in', own);
+    if (repair !== undefined) return { node, groups: own.map(({ group }) => group), reason: repair };
+    // Balance moves a replica only to a node that holds at least two fewer.
+    if (held.length > 0 || most < 2 || groups.some((group) => rule.fits(group, node, FILL.optional))) return [];
+    const group = rule.largestFirst(groups).at(-1) as number;
+    const smallest = shortageText({ node, group, ...rule.memory.withGroup(node, group) }, FILL.optional);
+    return {
+      node,
+      groups: [],
+      reason: `node ${node} stays empty, since not even the smallest group fits: ${smallest}`,
+    };
   });
 }
 

@@ -156,6 +156,14 @@ export interface NodeReport {
     | undefined;
   /** Removals that cannot end, each with a sentence that says why. From group 0's leader. Since 0.10.0. */
   readonly blockedRemovals?: readonly { readonly node: number; readonly reason: string }[] | undefined;
+  /** Moves that have made no progress for `forMs`, and what they wait for. From group 0's leader. Since 0.11.0. */
+  readonly stalledMoves?:
+    | readonly { readonly group: number; readonly forMs: number; readonly reason: string }[]
+    | undefined;
+  /** Members that have no space for `groups`, which lack a replica, or for any. From group 0's leader. Since 0.11.0. */
+  readonly membersWithoutSpace?:
+    | readonly { readonly node: number; readonly groups: readonly number[]; readonly reason: string }[]
+    | undefined;
   /** Splits that have begun and not ended. Missing in reports of the first release. */
   readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
 }

@@ -17,6 +17,8 @@ interface Stray {
   readonly addresses: readonly string[];
   readonly sinceMs: number;
   isRefused: boolean;
+  /** Whether its removal was refused because some of its replicas fit nowhere. */
+  lacksSpace: boolean;
 }
 
 /**
@@ -30,10 +32,13 @@ interface Stray {
 export class StrayRemoval {
   readonly #context: ControlContext;
   readonly #decisions: MemberDecisions;
+  readonly #spaceRanOut: () => void;
   readonly #strays = new Map<number, Stray>();
   #nextAttemptMs: number | undefined;
 
-  constructor(context: ControlContext, decisions: MemberDecisions) {
+  /** @param spaceRanOut Called when a stray is added to `lackingSpace` */
+  constructor(context: ControlContext, decisions: MemberDecisions, spaceRanOut: () => void) {
+    this.#spaceRanOut = spaceRanOut;
     this.#context = context;
     this.#decisions = decisions;
     // Not left to the next pass: a sweep must never see a new node without the stray whose address it took.
@@ -44,6 +49,16 @@ export class StrayRemoval {
   get due(): number[] {
     return [...this.#strays].flatMap(([node, stray]) =>
       !stray.isRefused && this.#successorOf(node, stray) !== undefined ? node : [],
+    );
+  }
+
+  /**
+   * Strays that cannot be removed for lack of space. A removal needs a place for every replica. So the rebalancer treats
+   * these nodes as dead, and repairs the groups that do fit.
+   */
+  get lackingSpace(): number[] {
+    return [...this.#strays].flatMap(([node, stray]) =>
+      stray.lacksSpace && this.#successorOf(node, stray) !== undefined ? node : [],
     );
   }
 
@@ -78,7 +93,7 @@ export class StrayRemoval {
       else if (!this.#strays.has(id)) {
         const addresses = previous.nodes.get(id)?.addresses ?? [];
         if (ownerOf(topology, node, addresses) !== undefined)
-          this.#strays.set(id, { addresses, sinceMs, isRefused: false });
+          this.#strays.set(id, { addresses, sinceMs, isRefused: false, lacksSpace: false });
       }
     }
   }
@@ -96,6 +111,9 @@ export class StrayRemoval {
       } catch (error) {
         // The next attempt tries again.
         stray.isRefused = isFlotillaError(error) && !['NotLeader', 'NotReady'].includes(error.code);
+        if (stray.lacksSpace || !isFlotillaError(error, 'QuotaExceeded')) continue;
+        stray.lacksSpace = true;
+        this.#spaceRanOut();
       }
     }
   }

@@ -115,7 +115,10 @@ export class ControlPlane implements GroupObserver {
       ...context,
       facts: async () => factsOf(await this.rebalancer.loads.read()),
     });
-    const strays = new StrayRemoval(context, decisions);
+    const strays = new StrayRemoval(context, decisions, () => {
+      this.rebalancer.requestSweep();
+      loop.wake();
+    });
     this.deadServers = new DeadServers(context, decisions);
     const weigh = (loads: ReadonlyMap<number, number>): void => {
       balancer.weigh(loads);
@@ -134,6 +137,7 @@ export class ControlPlane implements GroupObserver {
       ...context,
       balancer: { weigh, pin: balancer.pin.bind(balancer) },
       strays: () => strays,
+      moveErrorOf: (group) => placement.errorOf(group),
       measured,
     });
     const firstReplicas = new FirstReplicas(context);

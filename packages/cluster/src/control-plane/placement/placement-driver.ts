@@ -1,4 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { nodesInState } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
@@ -34,10 +35,17 @@ export class PlacementDriver {
   readonly #opened = new Set<string>();
   /** The actions of the groups that are not at their targets in `#plannedFor`. */
   readonly #planned = new Map<number, readonly PlacementAction[]>();
+  /** Why the last actions of a group have failed. */
+  readonly #errors = new Map<number, string>();
   #plannedFor: MetadataState | undefined;
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
+  }
+
+  /** The message of the error with which the last actions of a group have failed, if they have. */
+  errorOf(group: number): string | undefined {
+    return this.#errors.get(group);
   }
 
   reconcile(pass: Pass): void {
@@ -52,7 +60,7 @@ export class PlacementDriver {
       if (pass.isRunning(key)) continue;
       const actions = planned.filter((action) => this.#isPossible(action));
       if (!this.#mayStart(group, actions, pass.nowMs)) pass.runAt(pass.nowMs + RETRY_MS);
-      else if (actions.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(actions));
+      else if (actions.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(group, actions));
     }
     for (const { id: node } of nodesInState(state.topology, 'draining')) {
       if (!isDrained(state, node)) continue;
@@ -70,6 +78,7 @@ export class PlacementDriver {
       if (actions.length > 0) this.#planned.set(group, actions);
       else this.pace.forget(group);
     }
+    for (const group of this.#errors.keys()) if (!this.#planned.has(group)) this.#errors.delete(group);
   }
 
   /** A node that is back may have restarted, and dropped a replica that its stale metadata did not list. */
@@ -97,12 +106,15 @@ export class PlacementDriver {
   }
 
   /** Tries every action, and then throws the first error. */
-  async #runAll(actions: readonly PlacementAction[]): Promise<void> {
+  async #runAll(group: number, actions: readonly PlacementAction[]): Promise<void> {
     const errors: unknown[] = [];
     for (const action of actions) {
       if (this.#options.metadata.acting) await this.#run(action).catch((error: unknown) => errors.push(error));
     }
-    if (errors.length > 0) throw errors[0];
+    this.#errors.delete(group);
+    if (errors.length === 0) return;
+    this.#errors.set(group, toFlotillaError(errors[0]).message);
+    throw errors[0];
   }
 
   async #run(action: PlacementAction): Promise<void> {

@@ -87,6 +87,11 @@ export class CopyProgress {
     return [...this.#copies.values()].some(({ phase }) => phase !== 'new');
   }
 
+  /** Whether a replica has stayed behind since an earlier sweep. It then makes progress, or is going to be stuck. */
+  isBehind(group: number, node: number): boolean {
+    return (this.#copies.get(`${group}/${node}`)?.phase ?? 'new') !== 'new';
+  }
+
   /** The leader that a group should have, because a copy from its former leader was stuck. */
   get sources(): ReadonlyMap<number, number> {
     return new Map([...this.#sources].map(([group, { leader }]) => [group, leader]));

@@ -511,3 +511,54 @@ test.each([
   });
   expect((split as PlannedSplit | undefined)?.group).toBe(planned);
 });
+
+describe('a move without progress', () => {
+  /** Node 1 leads all groups. Group 1 is to get node 4 in place of `from`, and nothing is left to copy. */
+  function moving(from: number, options: Partial<RebalancerLoopOptions> = {}, change: Partial<NodeLoad> = {}): Sweeps {
+    const groups = [{ group: 1, writes: 5, reads: 0, bytes: 0 }];
+    const load = { labels: [], hears: [1, 2, 3, 4], cpu: 0, groups, receivedBytes: new Map<number, number>() };
+    const loads = [1, 2, 3].map((node): NodeLoad => ({ ...load, node })).concat({ ...load, node: 4, ...change });
+    const sweeps = new Sweeps({ loads: { read: async () => loads }, ...options });
+    const { routing, targets } = sweeps.state;
+    const target = { ...targets.get(1)!, voters: [1, 2, 3, 4].filter((node) => node !== from) };
+    sweeps.state = { ...sweeps.state, targets: new Map([...routing.groups, [1, target]]) };
+    sweeps.run();
+    return sweeps;
+  }
+
+  test.for([INTERVAL_MS, 0])('is reported after a minute, until its next step (interval %i)', async (intervalMs) => {
+    const sweeps = moving(1, { intervalMs });
+    await sweeps.world.advance(intervalMs + 55_000);
+    expect(sweeps.loop.troubles().stalledMoves).toEqual([]);
+    await sweeps.world.advance(10_000);
+    expect(sweeps.loop.troubles().stalledMoves).toMatchObject([{ group: 1, forMs: 65_000 }]);
+    sweeps.state = { ...sweeps.state, targets: sweeps.state.routing.groups };
+    expect(sweeps.loop.troubles().stalledMoves).toEqual([]);
+  });
+
+  test('is measured without a sweep if automatic moves are off', async () => {
+    const sweeps = moving(1, { intervalMs: 0 });
+    await sweeps.world.advance(120_000);
+    expect([sweeps.reports, sweeps.dispatched]).toEqual([[], []]);
+  });
+
+  test.for([
+    { what: 'has no leader', options: { leaders: { leaderOf: () => undefined } }, change: {}, isStalled: true },
+    { what: 'goes to a full disk', options: {}, change: { cannotWrite: true }, isStalled: true },
+    { what: 'is still being copied', options: {}, change: { groups: [] }, isStalled: false },
+    { what: 'goes to a node of release 0.7', options: {}, change: { receivedBytes: undefined }, isStalled: false },
+  ])('counts as stalled if it $what: $isStalled', async ({ options, change, isStalled }) => {
+    const sweeps = moving(2, { ...options, intervalMs: 0 }, change);
+    await sweeps.world.advance(70_000);
+    expect(sweeps.loop.troubles().stalledMoves).toHaveLength(Number(isStalled));
+  });
+
+  test('has the error of its last step as the reason', async () => {
+    const sweeps = moving(2, { moveErrorOf: () => 'the error' });
+    const { routing } = sweeps.state;
+    const groups = new Map(routing.groups).set(1, { ...routing.groups.get(1)!, voters: [1, 2, 3, 4] });
+    sweeps.state = { ...sweeps.state, routing: { ...routing, groups } };
+    await sweeps.world.advance(INTERVAL_MS + 70_000);
+    expect(sweeps.loop.troubles().stalledMoves).toMatchObject([{ group: 1, reason: 'the error' }]);
+  });
+});

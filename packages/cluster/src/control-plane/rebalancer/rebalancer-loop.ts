@@ -2,6 +2,7 @@ import { delay, onAbort } from '@flotilla/runtime';
 import { type Pass, ReconcileLoop } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { lacksVoters } from './replication-factor.js';
+import { movesInFlight } from './stalled-moves.js';
 import { PATIENCE_KICKS, type RebalancerLoopOptions, Sweeper } from './sweeper.js';
 
 /** Joins postpone a sweep at most this many times, so that repairs go on while nodes keep joining. */
@@ -17,6 +18,7 @@ export class SweepSchedule {
   readonly #sweeper: Sweeper;
   #dueMs: number | undefined;
   #request: 'none' | 'new' | 'scheduled' = 'none';
+  #nextMeasureMs = -Infinity;
   #joinsEndMs = 0;
   #joinWaits = 0;
   /** Whether a node has joined since the last sweep that found nothing to do. */
@@ -50,9 +52,10 @@ export class SweepSchedule {
   reconcile(pass: Pass): void {
     const { metadata, intervalMs, kickDelayMs } = this.#options;
     if (pass.isRunning('sweep')) return;
-    if (intervalMs === 0 && !(metadata.acting && (this.#hasJoin || hasRequests(metadata.state)))) {
+    if (intervalMs === 0 && !(metadata.acting && this.#hasWork())) {
       this.#request = 'none';
       this.#dueMs = undefined;
+      this.#measureMoves(pass);
       return;
     }
     if (this.#request === 'new') {
@@ -70,6 +73,19 @@ export class SweepSchedule {
     this.#dueMs = undefined;
     if (metadata.acting) pass.start('sweep', () => (this.#lastSweep = this.#sweep()));
     else pass.runAt((this.#dueMs = pass.nowMs + intervalMs));
+  }
+
+  #hasWork(): boolean {
+    const { metadata, strays } = this.#options;
+    return this.#hasJoin || hasRequests(metadata.state) || (strays().lackingSpace ?? []).length > 0;
+  }
+
+  /** A move that an operator has started may stall too, while no sweep runs. */
+  #measureMoves(pass: Pass): void {
+    const { metadata } = this.#options;
+    if (!metadata.acting || !pass.isDue(this.#nextMeasureMs) || movesInFlight(metadata.state).length === 0) return;
+    this.#nextMeasureMs = pass.nowMs + this.#pauseMs();
+    pass.start('measure', () => this.#sweeper.measure());
   }
 
   #pauseMs(): number {

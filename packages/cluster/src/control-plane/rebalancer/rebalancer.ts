@@ -6,7 +6,6 @@ import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
-import type { StrayRemoval } from '../members/stray-removal.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
@@ -31,8 +30,7 @@ const NEGLIGIBLE_BYTES = 65_536;
 const FILL_STEP = 0.02;
 
 /** Options for a `Rebalancer`. */
-export interface RebalancerOptions extends OwnLoadOptions {
-  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
+export interface RebalancerOptions extends OwnLoadOptions, Pick<RebalancerLoopOptions, 'strays' | 'moveErrorOf'> {
   readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;
@@ -112,6 +110,11 @@ export class Rebalancer {
     }
     if (config.rebalanceIntervalMs > 0) this.#sweeper.metrics.up = 1;
     this.#schedule.reconcile(pass);
+  }
+
+  /** Requests a sweep soon. The caller wakes the reconcile loop. */
+  requestSweep(): void {
+    this.#schedule.request();
   }
 
   /** A death matters at once only if a replica was moving to that node. */

@@ -1,5 +1,11 @@
 import { METADATA_GROUP, placementObstacles, type PlannedMove, type ReplicaPlanInput } from '@flotilla/routing';
-import { blockedRemovals, nodesInState, type PlanScope, ReplicaPlan } from '@flotilla/routing/internal';
+import {
+  blockedRemovals,
+  membersWithoutSpace,
+  nodesInState,
+  type PlanScope,
+  ReplicaPlan,
+} from '@flotilla/routing/internal';
 import type { NodeReport } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -40,6 +46,7 @@ export interface SweepPlan {
   readonly remark: string;
   readonly placement: NonNullable<SweepReport['placement']>;
   readonly blockedRemovals?: NodeReport['blockedRemovals'];
+  readonly membersWithoutSpace: NonNullable<NodeReport['membersWithoutSpace']>;
 }
 
 /** Makes the one plan from which all moves come: see `planReplicaMoves`. Busy replicas move last. Deterministic. */
@@ -49,9 +56,10 @@ export function planSweep(findings: SweepFindings, settings: RebalanceSettings, 
   const input = replicaPlanInput(findings, movingMax * factorForRepair(findings, settings));
   const plan = new ReplicaPlan(input);
   const moves = plan.moves(scope, loadThresholdsOf(settings));
-  if (moves.length > 0) return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
+  const shortages = { membersWithoutSpace: membersWithoutSpace(input, moves) };
+  if (moves.length > 0) return { ...shortages, moves, remark: pressure?.remark ?? '', placement: 'moving' };
   const idle = withoutMoves(findings, input, plan);
-  return { ...idle, remark: [...troubleRemarks(findings), idle.remark].join('; ') };
+  return { ...idle, ...shortages, remark: [...troubleRemarks(findings), idle.remark].join('; ') };
 }
 
 /** Without these, an operator would be told to start a server that runs, or that all is well while one stays empty. */
@@ -72,12 +80,14 @@ function troubleRemarks({ state, unwritable, unsteady, unreliable, barred }: Swe
   ];
 }
 
+type IdlePlan = Omit<SweepPlan, 'membersWithoutSpace'>;
+
 /** Explains why nothing moves. */
-function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, replicas: ReplicaPlan): SweepPlan {
+function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, replicas: ReplicaPlan): IdlePlan {
   const moving = [...replicas.moving];
   const { state, leaving, stopped } = findings;
   const { topology, targets, splits } = state;
-  const plan = (placement: SweepPlan['placement'], remark: string): SweepPlan => ({ moves: [], placement, remark });
+  const plan = (placement: SweepPlan['placement'], remark: string): IdlePlan => ({ moves: [], placement, remark });
   if (moving.length > 0) return plan('moving', `the groups that move now have to arrive first: ${moving.join(', ')}`);
   const healing = new Set(
     [...stopped.values()].flatMap((nodes) => [...nodes.keys()].filter((id) => nodes.get(id) === 'healing')),

@@ -21,6 +21,7 @@ import { backPressureOf, type RebalanceSettings } from './rebalance-settings.js'
 import type { ElectionGate, LoadProvider, MoveDispatcher } from './rebalancer-parts.js';
 import { ReplicaTroubles } from './replica-troubles.js';
 import { planSplit, type SplitThresholds } from './split-plan.js';
+import { StalledMoves } from './stalled-moves.js';
 import { leaderLoads, planSweep, sizesOf, type SweepFindings } from './sweep-plan.js';
 import type { SweepReport } from './sweep-report.js';
 import type { VshardSizes } from './vshard-sizes.js';
@@ -38,7 +39,9 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds>, Pick<No
   readonly sizes: Pick<VshardSizes, 'of'>;
   /** Without it, no group is split between keyspaces. */
   readonly keyspaces?: KeyspaceSurvey;
-  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
+  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'> & Partial<Pick<StrayRemoval, 'lackingSpace'>>;
+  /** The last error of the step that a group's move is at. */
+  readonly moveErrorOf?: (group: number) => string | undefined;
   /** Default: those of a node. */
   readonly settings?: RebalanceSettings;
   /** From the end of a sweep to the next one (ms). */
@@ -113,6 +116,7 @@ export class Sweeper {
   readonly #requests: VshardRates;
   readonly #troubles: NodeTroubles;
   readonly #replicas: ReplicaTroubles;
+  readonly #stalled = new StalledMoves();
   /** Until when groups that moved by load are left alone. */
   readonly #coolingUntilMs = new Map<number, number>();
   /** The last measurement of each large group, with its size then. */
@@ -124,6 +128,7 @@ export class Sweeper {
   #measuredAtMs = -Infinity;
   /** As of the last plan. */
   #blockedRemovals: NonNullable<NodeReport['blockedRemovals']> = [];
+  #membersWithoutSpace: NonNullable<NodeReport['membersWithoutSpace']> = [];
   /** Where the running sweep is. */
   #step: SweepStep = 'plan';
   #tail: Promise<unknown> = Promise.resolve();
@@ -136,13 +141,16 @@ export class Sweeper {
     this.#replicas = new ReplicaTroubles(replaceDeadAfterMs);
   }
 
-  /** Whether a sweep should come soon: the last one found a move's target away, or a replica that stays behind. */
+  /** Whether a sweep should come soon: the last one found a move in flight, or a replica that stays behind. */
   get awaitsTarget(): boolean {
     return this.#awaitsTarget;
   }
 
   /** What is stuck, and which servers are not trusted. Empty unless this node leads group 0. */
-  troubles(): Pick<NodeReport, 'stuckReplicas' | 'probations' | 'blockedRemovals'> {
+  troubles(): Pick<
+    NodeReport,
+    'stuckReplicas' | 'probations' | 'blockedRemovals' | 'stalledMoves' | 'membersWithoutSpace'
+  > {
     const { runtime, metadata, presence, kickDelayMs } = this.#options;
     if (!metadata.acting) return {};
     const { state } = metadata;
@@ -161,6 +169,10 @@ export class Sweeper {
       blockedRemovals: this.#blockedRemovals.filter(
         ({ node }) => state.epoch === this.#epoch && state.topology.nodes.get(node)?.state === 'draining',
       ),
+      stalledMoves: isFresh ? this.#stalled.reports(state, nowMs) : [],
+      membersWithoutSpace: this.#membersWithoutSpace.filter(
+        ({ node }) => state.epoch === this.#epoch && state.topology.nodes.get(node)?.state === 'active',
+      ),
     };
   }
 
@@ -172,6 +184,13 @@ export class Sweeper {
   /** Like `sweepOnce`, but only for joins, removals and changes of the replication factor. */
   sweepRequested(): Promise<SweepReport> {
     return this.#enqueue('requested');
+  }
+
+  /** Measures the moves in flight as a sweep does, and plans nothing. Rejects if the loads cannot be read. */
+  async measure(): Promise<void> {
+    const { runtime, loads } = this.#options;
+    const answers = await loads.read();
+    if (this.#skipReason() === undefined) this.#findings(answers, 'requested', runtime.now());
   }
 
   #enqueue(mode: SweepMode): Promise<SweepReport> {
@@ -223,8 +242,15 @@ export class Sweeper {
     const pressure = backPressureOf(answers, settings);
     if (pressure !== undefined) this.metrics.backPressureSweeps += 1;
     if (pressure?.movingMax === 0) return this.#report('skipped', pressure.remark);
-    const { moves, remark, placement, blockedRemovals = [] } = planSweep(findings, settings, scope);
+    const {
+      moves,
+      remark,
+      placement,
+      blockedRemovals = [],
+      membersWithoutSpace,
+    } = planSweep(findings, settings, scope);
     this.#blockedRemovals = blockedRemovals;
+    this.#membersWithoutSpace = membersWithoutSpace;
     if (moves.length === 0) {
       if (scope === 'memory')
         return this.#report('skipped', `group ${[...findings.leaderless].join(', ')} is electing a leader`);
@@ -239,7 +265,7 @@ export class Sweeper {
   }
 
   #findings(answers: readonly NodeLoad[], mode: SweepMode, nowMs: number): SweepFindings {
-    const { metadata, leaders, gate } = this.#options;
+    const { metadata, leaders, gate, moveErrorOf } = this.#options;
     const { state } = metadata;
     this.#forgetEarlierEpochs(state);
     this.#rates.add(answers, nowMs);
@@ -249,17 +275,20 @@ export class Sweeper {
     const { dying, ...troubles } = this.#troubles.add(state.topology.nodes.keys(), answers, mayReplace, nowMs);
     const groups = { state, loads, leaders: leadersOf(state, leaders), sizes: sizesOf(loads) };
     const replicas = this.#replicas.add(groups, mayReplace, nowMs);
+    this.#stalled.add({ ...groups, ...troubles, ...replicas, copies: this.#replicas.copies, moveErrorOf }, nowMs);
     this.#measuredAtMs = nowMs;
     const isAwaited = (node: number): boolean =>
       !troubles.absent.has(node) && !loads.some((load) => load.node === node);
     this.#awaitsTarget =
       this.#replicas.copies.isWatching ||
+      this.#stalled.isWatching ||
       [...state.targets.values()].some((target) => newcomers({ table: state.routing }, target).some(isAwaited));
     const strays = this.#options.strays();
     return {
       ...troubles,
       ...replicas,
       ...groups,
+      dead: new Set([...troubles.dead, ...(strays.lackingSpace ?? [])]),
       rates: this.#rates.rates,
       leaderless: new Set(gate.electing()),
       leaving: new Set([...strays.due, ...dying]),
@@ -328,7 +357,9 @@ export class Sweeper {
     this.#requests.clear();
     this.#troubles.clear();
     this.#replicas.clear();
+    this.#stalled.clear();
     this.#blockedRemovals = [];
+    this.#membersWithoutSpace = [];
     this.#electingSinceMs = undefined;
     this.#coolingUntilMs.clear();
     this.#sizes.clear();

@@ -80,3 +80,24 @@ test('with rejoinAfterRemoval, the start of a sixth server ends, although it has
     expect(held, occasion).not.toContain(0);
   }
 });
+
+test('when ready() of a late third member resolves, it votes, and another member may stop', async () => {
+  await using folder = await temporaryFolder();
+  await using running = new AsyncDisposableStack();
+  const machine = defineMachine({
+    initial: () => ({ text: '' }),
+    commands: { set: (note, text: string) => void (note.text = text) },
+  });
+  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
+  const start = async (id: number) =>
+    running.use(await replicate({ machine, id, members, numGroups: 2, folder: join(folder.path, `${id}`) }));
+  const [first, second] = [await start(1), await start(2)];
+  await Promise.all([first.ready(), second.ready()]);
+  // With this much data, the third gets its replicas only some time after its join.
+  await first.of('note').set('x'.repeat(100_000));
+  const third = await start(3);
+  await third.ready();
+  expect(third.node.groupStatuses().map((group) => group.members.length)).toEqual([3, 3, 3]);
+  await first.stop();
+  await third.of('note').set('new');
+});

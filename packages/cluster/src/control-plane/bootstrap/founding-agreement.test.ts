@@ -5,7 +5,7 @@ import type { SeedFinding } from './seed-survey.js';
 
 const FREE: SeedFinding = { kind: 'free', incarnation: 'b' };
 
-/** For each survey until the founding, whether the node had claimed a cluster. `answers` are those of the other seed. */
+/** For each survey until the founding, whether the node had claimed a cluster. The other seed gives `answers`. */
 async function claimsDuringSurveys(answers: readonly SeedFinding[]): Promise<boolean[]> {
   const world = new VirtualWorld({ seed: 1 });
   const claims: boolean[] = [];

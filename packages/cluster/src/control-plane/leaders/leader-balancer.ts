@@ -7,7 +7,6 @@ import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import type { NodeLoad } from '../rebalancer/node-load.js';
 import type { KnownLeaders } from './known-leaders.js';
 import type { LeaderPreference } from './leader-preference.js';
 
@@ -87,7 +86,7 @@ export class LeaderBalancer {
   }
 
   /** Takes the answers of a sweep. */
-  noteDisks(loads: readonly Pick<NodeLoad, 'node' | 'cannotWrite'>[]): void {
+  noteDisks(loads: readonly { readonly node: number; readonly cannotWrite?: boolean | undefined }[]): void {
     this.#canWrite = new Map(loads.map(({ node, cannotWrite }) => [node, cannotWrite !== true]));
   }
 
@@ -196,8 +195,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * This node hands group 0 over if it is draining or cordoned, or if a move takes it out of that group: a leader cannot
-   * replace itself. With a full disk, it does not wait for that move, since the next leader has to wait
+   * This node hands group 0 over if it is draining or cordoned, or if a move takes it out of that group: a leader
+   * cannot replace itself. With a full disk, it does not wait for that move, since the next leader has to wait
    * `replaceDeadAfterMs` anew before it moves the data groups away.
    */
   #planOwnHandover(eligible: ReadonlySet<number>): readonly LeaderTransfer[] {

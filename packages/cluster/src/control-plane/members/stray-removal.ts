@@ -53,8 +53,8 @@ export class StrayRemoval {
   }
 
   /**
-   * Strays that cannot be removed for lack of space. A removal needs a place for every replica. So the rebalancer treats
-   * these nodes as dead, and repairs the groups that do fit.
+   * Strays that cannot be removed for lack of space. A removal needs a place for every replica. So the rebalancer
+   * treats these nodes as dead, and repairs the groups that do fit.
    */
   get lackingSpace(): number[] {
     return [...this.#strays].flatMap(([node, stray]) =>

@@ -1,5 +1,6 @@
 import { Role } from '@flotilla/raft-core';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { fittingGroups } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
@@ -37,7 +38,7 @@ import { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { demoteVoters } from '../placement/voter-demotion.js';
 import { CopyErrors } from '../rebalancer/copy-errors.js';
-import { factsOf } from '../rebalancer/node-facts.js';
+import { factsOf, inputOfLoads } from '../rebalancer/node-facts.js';
 import { NODE_LOAD, type NodeLoad } from '../rebalancer/node-load.js';
 import { loadThresholdsOf } from '../rebalancer/rebalance-settings.js';
 import { Rebalancer, type RebalancerOptions } from '../rebalancer/rebalancer.js';
@@ -143,9 +144,16 @@ export class ControlPlane implements GroupObserver {
     const firstReplicas = new FirstReplicas(context);
     const splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
-    const thirdPlaces = new ThirdPlaces({ ...options, loads: rebalancer.loads });
+    const thirdPlaces = new ThirdPlaces({
+      ...options,
+      fittingGroups: async () => fittingGroups(inputOfLoads(view.state, await rebalancer.loads.read()), nodeId),
+    });
     this.thirdPlaces = thirdPlaces;
-    this.thirdVoter = new ThirdVoterWait({ ...context, thirdPlaces });
+    this.thirdVoter = new ThirdVoterWait({
+      ...options,
+      thirdPlaces,
+      catchUp: (node, group) => commands.catchUp(node, group, { signal: options.stopping }),
+    });
     this.catchUp = new StartCatchUp({ ...options, thirdPlaces });
     this.trailing = new TrailingVoters(options);
 

@@ -1,12 +1,11 @@
-import { fittingGroups, votersMax } from '@flotilla/routing/internal';
+import { votersMax } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import { inputOfLoads } from '../rebalancer/node-facts.js';
-import type { LoadProvider } from '../rebalancer/rebalancer-parts.js';
 
 interface ThirdPlacesOptions extends Pick<ControlContext, 'config' | 'peers' | 'view'> {
-  readonly loads: LoadProvider;
+  /** Measures which groups this node has the space for. */
+  readonly fittingGroups: () => Promise<readonly number[]>;
 }
 
 /** Election timeouts between two checks of whether the groups fit on this node. */
@@ -34,7 +33,7 @@ export class ThirdPlaces {
 
   /** Keeps `groups` up to date. A step calls it for as long as it waits for them. */
   check(pass: Pass): void {
-    const { config, view, peers, loads } = this.#options;
+    const { config, view, fittingGroups } = this.#options;
     const vacant = this.#vacant();
     // A copy that is under way takes space twice.
     if (vacant.length === 0 || vacant.some((group) => this.#isTarget(group)) || !pass.isDue(this.#nextCheckMs)) return;
@@ -42,7 +41,7 @@ export class ThirdPlaces {
     pass.runAt(this.#nextCheckMs);
     pass.start('space', async () => {
       const before = view.state;
-      const fitting = fittingGroups(inputOfLoads(before, await loads.read()), peers.nodeId);
+      const fitting = await fittingGroups();
       if (view.state === before) this.#tooLarge = vacant.filter((group) => !fitting.includes(group));
     });
   }

@@ -1,17 +1,17 @@
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
-import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ThirdPlaces } from './third-places.js';
 
 /** Options for a `ThirdVoterWait`. */
-export interface ThirdVoterWaitOptions extends Pick<ControlContext, 'config' | 'peers' | 'view' | 'stopping'> {
+export interface ThirdVoterWaitOptions extends Pick<ControlContext, 'config' | 'peers' | 'view'> {
   /** Whether this node was a member before this start. */
   readonly isRestart: boolean;
   /** Whether this node has the cluster's metadata. */
   readonly isReady: () => boolean;
   readonly thirdPlaces: ThirdPlaces;
-  readonly commands: Pick<ReplicaCommands, 'catchUp'>;
+  /** Waits until a live node has applied what a group has committed. */
+  readonly catchUp: (node: number, group: number) => Promise<void>;
 }
 
 /** Election timeouts that a restarted node gives another voter to connect, unless a dial fails earlier. */
@@ -47,7 +47,7 @@ export class ThirdVoterWait {
   }
 
   reconcile(pass: Pass): void {
-    const { config, peers, view, isReady, isRestart, thirdPlaces, commands, stopping: signal } = this.#options;
+    const { config, peers, view, isReady, isRestart, thirdPlaces, catchUp } = this.#options;
     if (this.#isDone || !isReady() || isBeingFounded(view.state)) return;
     thirdPlaces.check(pass);
     const lacking = thirdPlaces.groups;
@@ -59,7 +59,7 @@ export class ThirdVoterWait {
       else {
         // A configuration counts once it is applied. Until then, two voters could not elect a leader among them.
         pass.attempt(`catch up ${group}`, config.heartbeatMs, async () => {
-          await Promise.all(voters.map((voter) => commands.catchUp(voter, group, { signal })));
+          await Promise.all(voters.map((voter) => catchUp(voter, group)));
           this.#awaited.delete(group);
         });
       }

@@ -51,6 +51,20 @@ export function pathTests(): void {
     expect(proxy.counters('to-client').tooLong).toBe(0);
   });
 
+  test('a WebTransport listener sends no long packets on loopback either, since they end the sessions of Chromium', async (context) => {
+    context.skip(process.platform !== 'linux', 'the relay exists only on Linux');
+    const tls = { cert: cluster.server.cert, key: cluster.server.key };
+    await using listener = await listen({ mode: 'webtransport', hostname: '127.0.0.1', backend: 'library', tls });
+    await using proxy = await startUdpProxy({ target: listener.address, conditions: { packetBytesMax: TUNNEL_BYTES } });
+    await using client = connect(`https://127.0.0.1:${proxy.address.port}/`, {
+      tls: { ca: cluster.authority.cert, serverName: 'node.flotilla' },
+    });
+    await client.ready;
+    const server = (await listener[Symbol.asyncIterator]().next()).value as QuicSession;
+    expect(await transfer(server, client, 50_000)).toBe(50_000);
+    expect(proxy.counters('to-client').tooLong).toBe(0);
+  });
+
   test('a listener on 0.0.0.0 answers from the address at which it was called', async (context) => {
     context.skip(process.platform !== 'linux', 'the relay exists only on Linux');
     await using listener = await listenOn('0.0.0.0');

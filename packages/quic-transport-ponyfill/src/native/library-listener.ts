@@ -44,7 +44,8 @@ export class LibraryListener implements NativeListener {
       return;
     }
     const back = await this.#bindLibrary({ hostname: '127.0.0.1', port: 0 });
-    this.#relay = await PacketRelay.start({ front, back }, (only) => this.#numbers.taintedAddresses(only));
+    const options = { front, back, isForBrowsers: this.#alpn === 'h3' };
+    this.#relay = await PacketRelay.start(options, (only) => this.#numbers.taintedAddresses(only));
     this.#address = await this.#relay.bind();
   }
 

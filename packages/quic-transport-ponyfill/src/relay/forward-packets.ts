@@ -9,6 +9,8 @@ export interface ForwardOptions {
   readonly front: PeerAddress;
   /** The loopback address of the library's listener. */
   readonly back: PeerAddress;
+  /** Whether browsers dial this port. Chromium closes a connection that gets a packet of 1,473 bytes. */
+  readonly isForBrowsers: boolean;
 }
 
 /** What the relay cannot find out in its thread. */
@@ -51,11 +53,11 @@ export function forwardPackets(
   options: ForwardOptions & HostFacts,
   Table: typeof FlowTable,
 ): void {
-  const { front, back, descriptorsMax, namedAddresses, isLoopback } = options;
+  const { front, back, descriptorsMax, namedAddresses, isLoopback, isForBrowsers } = options;
   /**
    * Fits the smallest MTU of IPv6, 1,280 bytes. The library's longer probes are lost here, so it settles on this size.
    */
-  const PACKET_BYTES_MAX = isLoopback && !('Deno' in globalThis) ? Infinity : 1_232;
+  const PACKET_BYTES_MAX = isLoopback && !isForBrowsers && !('Deno' in globalThis) ? Infinity : 1_232;
   /** The most packets that are held for one flow. The library sends lost ones again. */
   const HELD_PACKETS_MAX = 32;
   /** Room for the library's bursts; the system may grant less. Deno instead allocates this much for each packet. */

@@ -12,6 +12,7 @@ import type { MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError } from '@flotilla/transport/internal/multiplex';
 import { ALPN, type QuicAddress, sessionUrl } from './address.js';
 import { type CheckedOptions, sessionLimits } from './options.js';
+import type { PacedDial } from './paced-sessions.js';
 import { dialError } from './session-errors.js';
 import { SessionSocket } from './session-socket.js';
 import type { PortProbe } from './port-probe.js';
@@ -31,6 +32,8 @@ export interface DialContext {
   readonly identity: ((session: QuicSession) => TlsIdentity | undefined) | undefined;
   /** Detects a closed port much earlier than QUIC does; undefined if the platform does not support it. */
   readonly probePort: PortProbe | undefined;
+  /** Set if the browser throttles handshakes. */
+  readonly paced?: PacedDial<QuicSession> | undefined;
 }
 
 /**
@@ -40,7 +43,7 @@ export interface DialContext {
  */
 export async function connectSession(
   address: QuicAddress,
-  { checked, timeoutMs, tls, identity, probePort }: DialContext,
+  { checked, timeoutMs, tls, identity, probePort, paced }: DialContext,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
   const asked = address.mode === 'webtransport' ? checked.certificateHashes(address.url) : undefined;
@@ -53,7 +56,7 @@ export async function connectSession(
   const probing = new AbortController();
   probePort?.(address.parsed.host, address.port, probing.signal, () => dialling.abort(portClosed(address.url)));
   try {
-    const session = await openSession(sessionUrl(address), {
+    const session = await (paced?.open ?? openSession)(sessionUrl(address), {
       ...sessionLimits(checked, timeoutMs),
       ...(address.mode === 'quic' ? { alpn: ALPN } : {}),
       ...(tls === undefined ? {} : { tls }),
@@ -76,6 +79,7 @@ export async function connectSession(
       remote,
       runtime,
       metrics,
+      ended: ({ by }) => paced?.sessionEnded(by !== 'local'),
       probePort: (until, closed) => probePort?.(hostname, port, until, () => closed(portClosed(address.url))),
     });
   } catch (error) {
@@ -89,7 +93,7 @@ export async function connectSession(
 /**
  * A busy listener without a relay, or of release 0.7, may answer with bytes that were meant for an earlier connection.
  */
-async function openSession(url: string, options: ConnectOptions): Promise<QuicSession> {
+export async function openSession(url: string, options: ConnectOptions): Promise<QuicSession> {
   for (let attempt = 1; ; attempt++) {
     const session = connect(url, options);
     try {

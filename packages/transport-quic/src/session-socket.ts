@@ -45,6 +45,8 @@ export interface SessionSocketOptions {
    * process before keep-alive does. Undefined if the platform does not support it.
    */
   readonly probePort?: (until: AbortSignal, closed: (error: Error) => void) => void;
+  /** Called once, before the socket's owner hears of the end. */
+  readonly ended?: (reason: CloseReason) => void;
 }
 
 /**
@@ -270,6 +272,7 @@ export class SessionSocket implements MessageSocket {
     this.#portProbe?.abort();
     for (const channel of this.#channelsOpen) channel.stop();
     this.#channelsOpen.clear();
+    this.#options.ended?.(reason);
     microtask(() => {
       if (this.#events === undefined) this.#unreported = reason;
       else this.#events.closed(reason);

@@ -245,7 +245,13 @@ export interface Transport extends AsyncDisposable {
    */
   dial(
     address: string,
-    options: { readonly handshake: Handshake; readonly signal?: AbortSignal; readonly ip?: string | undefined },
+    options: {
+      readonly handshake: Handshake;
+      readonly signal?: AbortSignal;
+      readonly ip?: string | undefined;
+      /** Set by a member, which needs a connection to each other member. One connection is enough for a client. */
+      readonly isMember?: boolean;
+    },
   ): Promise<Connection>;
   /**
    * The IP addresses that the name in an address has now. A node asks each server behind a seed, by passing these to

@@ -57,7 +57,7 @@ export class PeerTransports {
     const ms = DIAL_TIMEOUT_MS;
     const expired = (): Error => dialTimeout(address, ms);
     return withDeadline(this.#runtime, { ms, signal, expired }, (dialSignal) =>
-      transport.dial(address, { handshake, signal: dialSignal, ip }),
+      transport.dial(address, { handshake, signal: dialSignal, ip, isMember: true }),
     );
   }
 

@@ -69,6 +69,9 @@ async function run(): Promise<never> {
   let servers: FlotillaClient | undefined;
   form.onsubmit = async (event) => {
     event.preventDefault();
+    // A second Enter must not store the note again.
+    if (input.readOnly) return;
+    input.readOnly = true;
     const key = `note/${Date.now()}/${crypto.randomUUID()}`;
     say('Writing…');
     try {
@@ -79,12 +82,16 @@ async function run(): Promise<never> {
     } catch (error) {
       say(`No answer: a write needs two of the three servers. ${String(error)}`);
     }
+    input.readOnly = false;
   };
   input.disabled = false;
 
   return keepShowing(async () => {
     const links = node.status().peers.filter(({ connected }) => connected);
-    fill(cards.at(-1), { state: node.lifecycle.phase, links: describeLinks(links) });
+    // A member stays ready without a server, since it can still read its own replica.
+    const { phase } = node.lifecycle;
+    const state = phase !== 'ready' ? phase : links.length > 0 ? 'connected' : 'disconnected';
+    fill(cards.at(-1), { state, links: describeLinks(links) });
     const { kvs } = await replica.range(
       { prefix: 'note/' },
       { consistency: 'stale', sortOrder: 'descend', limit: NOTES_SHOWN },

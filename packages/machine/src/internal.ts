@@ -10,7 +10,7 @@ export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry, type Put } from './instance/change-entry.js';
-export { parametersInText, treeOfFunction } from './instance/parameters.js';
+export { parametersInText } from './instance/parameters.js';
 export { runContext } from './instance/run-context.js';
 export { decodeValue, encodeForMember, isEqual } from '@flotilla/machine-format/internal';
 export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing.js';

@@ -7,6 +7,10 @@ test.each<[string, number]>([
   ['charge({ a, b }, [c]) { return super.charge(this.#own) }', 2],
   ['async *charge(a) { yield "arguments" }', 1],
   ['function (a) { return arguments[1] }', Infinity],
+  ['async amount => [amount, 2]', 1],
+  ['[name(1, 2)](a, /* b, */ c,) {}', 2],
+  ['(a = /[),]/, b = `${1, 2},)`, { c, ...d } = {}, e = (f, g) => 1) => a', 4],
+  ['function async(a) { return `${arguments[1]}` }', Infinity],
   ['(a, ...rest) => a', Infinity],
   ['function () { [native code] }', Infinity],
 ])('%s takes %d arguments', (text, count) => {

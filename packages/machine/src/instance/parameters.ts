@@ -1,48 +1,37 @@
 // JavaScript drops an argument for which a function has no parameter. After a release is taken back, its work would
 // lose its new arguments in silence. So each timer, effect and message notes how many its function has taken.
-import {
-  type Function as FunctionNode,
-  type ObjectExpression,
-  type Options,
-  parseExpressionAt,
-  type Property,
-} from 'acorn';
-
-/** A function is parsed without the module or the class around it. */
-const ALONE: Options = {
-  ecmaVersion: 'latest',
-  allowImportExportEverywhere: true,
-  allowSuperOutsideMethod: true,
-  checkPrivateFields: false,
-};
+// This file is in every page that runs a machine, so it uses a tokenizer, and not a whole parser.
+import jsTokens, { type Token } from 'js-tokens';
 
 const KNOWN = new WeakMap<object, number>();
-
-/** Undefined for a native function, and for syntax that is newer than the parser. */
-export function treeOfFunction(text: string): FunctionNode | undefined {
-  // The text of a method is an expression only within an object.
-  for (const property of [`run: ${text}`, text]) {
-    try {
-      const { properties } = parseExpressionAt(`{${property}}`, 0, ALONE) as ObjectExpression;
-      const { value } = properties[0] as Property;
-      if ('params' in value) return value;
-    } catch {
-      // It has the other form, or neither.
-    }
-  }
-  return undefined;
-}
+const LAYOUT = /^(?:WhiteSpace|LineTerminatorSequence)$|Comment$/;
+const NATIVE = /\{\s*\[native code\]\s*\}\s*$/;
 
 /** Unlike a function's `length`, it counts those with defaults. Infinity if the function may take any number. */
 export function parametersInText(text: string): number {
-  const tree = treeOfFunction(text);
-  if (tree === undefined || tree.params.at(-1)?.type === 'RestElement') return Infinity;
-  return namesArguments(tree) ? Infinity : tree.params.length;
+  const tokens = [...jsTokens(text)].filter(({ type }) => !LAYOUT.test(type));
+  if (NATIVE.test(text) || tokens.some(({ value }) => value === 'arguments')) return Infinity;
+  let [depth, count, isInList, beginsParameter] = [0, 0, false, true];
+  for (const token of tokens) {
+    const { value } = token;
+    // An arrow before any list follows a single parameter.
+    if (depth === 0 && value === '=>') return 1;
+    if (depth === 1 && isInList) {
+      if (value === ')') return count;
+      if (value === '...' && beginsParameter) return Infinity;
+      if (beginsParameter) count++;
+      beginsParameter = value === ',';
+    }
+    // The computed name of a method may have brackets before the list.
+    isInList ||= depth === 0 && value === '(';
+    depth += nestingOf(token);
+  }
+  return Infinity;
 }
 
-function namesArguments(node: unknown): boolean {
-  if (typeof node !== 'object' || node === null) return false;
-  return (node as { readonly name?: unknown }).name === 'arguments' || Object.values(node).some(namesArguments);
+function nestingOf({ type, value }: Token): number {
+  if (type === 'TemplateHead' || ['(', '[', '{'].includes(value)) return 1;
+  return type === 'TemplateTail' || [')', ']', '}'].includes(value) ? -1 : 0;
 }
 
 /** How many arguments an effect takes. */

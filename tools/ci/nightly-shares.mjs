@@ -14,7 +14,7 @@ const FULL_PROJECTS = ['checks-full', 'e2e-deno'];
 /** A test file with one of these words has a long form. `ENGINES` lists the browsers. */
 const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 
-/** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as one minute. */
+/** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
   ['soak.full', 10],
   ['planted-bugs/dist', 8],

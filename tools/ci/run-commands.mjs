@@ -9,7 +9,7 @@ process.on('exit', () => running.forEach(endGroup));
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
   process.on(signal, () => process.exit(128 + constants.signals[signal]));
 
-/** Runs all `commands` in turn, also after a failure, and passes their output to `write`. Resolves to whether all passed. */
+/** Runs `commands` in turn, also after a failure, and gives their output to `write`. Resolves to whether all passed. */
 export async function runCommands(commands, write, env = {}) {
   let passed = true;
   for (const command of commands) if (!(await runCommand(command, write, env))) passed = false;

@@ -175,3 +175,36 @@ describe('ClusterNode with machines on disk', () => {
     await expectNothingLost();
   });
 });
+
+test('a slow copy ends while large commands arrive at their own pace, and small commands do not wait for it', async () => {
+  const fleet = new Fleet(8);
+  const policy = { entriesMax: 10, bytesMax: 1e6, keepEntries: 1, keepBytes: 1 };
+  const snapshotting = { policy, nodeBytesMax: 1_000_000, chunkBytes: 1_000, bytesPerSecond: 20_000 };
+  const sent: (Error | undefined)[] = [];
+  const observer = { snapshotSent: (_group: number, _peer: number, error: Error | undefined) => void sent.push(error) };
+  const [leader, learner] = [await fleet.start(1, { snapshotting, observer }), await fleet.start(2)];
+  const propose = (bytes: number) => leader.propose(1, new Uint8Array(bytes).fill(120), { timeoutMs: 1_000 });
+  await fleet.settle(leader.addGroup(1, [1]));
+  for (let count = 0; count < 30; count++) await fleet.settle(propose(10_000));
+  await fleet.settle(learner.joinGroup(1));
+  await fleet.settle(leader.changeMembers(1, [{ addLearner: 2 }]));
+  const outcomes: Promise<string>[] = [];
+  let small = 0;
+  for (let step = 1; learner.status(1).appliedIndex < 30; step++) {
+    outcomes.push(
+      propose(10_000).then(
+        () => 'applied',
+        ({ code, outcome }) => `${code} ${outcome}`,
+      ),
+    );
+    void propose(20).then(() => small++);
+    await fleet.virtual.advance(100);
+    expect([small, step < 300]).toEqual([step, true]);
+  }
+  expect(new Set(await fleet.settle(Promise.all(outcomes)))).toEqual(new Set(['applied', 'Overloaded definite']));
+  // The callers that were refused in the last second have got through by now.
+  expect(await Promise.all(outcomes.slice(-1))).toEqual(['applied']);
+  await fleet.settle(learner.read(1));
+  expect(sent).toEqual([undefined]);
+  await fleet.stopAll();
+});

@@ -124,14 +124,17 @@ test('a peer whose acknowledgement is late gets no second snapshot', async () =>
 });
 
 test('a transfer keeps more log than the share of its group', async () => {
-  const { world, source, write, caughtUp, halfway } = await withNodeBehind(
+  const { world, leader, source, caughtUp, halfway } = await withNodeBehind(
     Array.from({ length: 16 }, (_, at) => at + 1),
     2,
     4 * MIB,
   );
   world.network.heal();
   await halfway();
-  await write(8, 1, 'x'.repeat(10_000));
+  for (let count = 0; count < 80; count++) {
+    await world.until(() => leader.groups.set.get(1)!.requests.budget?.refusal('', 10_002) === undefined);
+    await proposeAll(world, leader, 1, ['x'.repeat(10_002)]);
+  }
   await caughtUp();
   expect(source().snapshots).toBe(1);
 });

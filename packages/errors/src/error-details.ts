@@ -94,6 +94,7 @@ export interface ErrorDetails {
   /**
    * The queue `resource` has reached its limit of `limit`. Limits keep a slow disk or peer from filling the memory.
    * With a token, `resource` may name a limit of its subject. If that is a rate, the request fits after `retryAfterMs`.
+   * A group that is being copied to another member refuses its heaviest writers too.
    *
    * What to do: Send less and try again. The client waits by itself, unless that would take longer than its timeout.
    */

@@ -1,4 +1,4 @@
-// Chromium counts the failed and the pending WebTransport handshakes of a page, and keeps each failure for five minutes.
+// Chromium counts the failed and the pending WebTransport handshakes of a page, and keeps a failure for five minutes.
 // With a count of n, it delays the next handshake by about 10 ms × 2^(n − 1), up to a minute, whatever its address
 // (web_transport_throttle_context.cc). A closed port fails at once, so a page can afford only about ten attempts in an
 // outage. Their timing is decided here, for all transports of the page together.
@@ -21,11 +21,11 @@ const EARLY_PAUSES_MS = [2_000, 5_000];
 const ADDRESS_PAUSES = { firstMs: 4_000, maxMs: 60_000 };
 /** Sessions that end within this time after a failure belong to the same outage (ms). */
 const SAME_OUTAGE_MS = 4_000;
-/** A server that went down this long before the page lost its last session may be back, as in a rolling restart (ms). */
+/** A server that went down this long before the page's last session ended may be back, as in a rolling restart (ms). */
 const EARLIER_MS = 2_000;
 /** An address that has failed this often is tried after the others. */
 const DEAD_AFTER_FAILURES = 3;
-/** A dial waits only for a turn that is this near (ms). Clients and members dial again within 3 s, so they miss none. */
+/** A dial waits only for a turn that is this near (ms). Clients and members dial again within 3 s, and miss none. */
 const NEAR_TURN_MS = 4_500;
 /** The longest wait of a dial behind the handshakes of other dials (ms). */
 const WAIT_MAX_MS = 10_000;

@@ -1,3 +1,4 @@
+import type { WriteBudget } from '../host/group/write-budget.js';
 import type { ErasureTarget, MissedReplica } from '../host/erasable.js';
 import { groupNotFound } from '../host/errors.js';
 import type { RequestHandler, RequestKind } from '../host/peers/peer-requests.js';
@@ -16,6 +17,8 @@ export interface MemberServices {
   serveRequests<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void;
   /** See `GroupRequests.pauseProposals`. @throws {FlotillaError} GroupNotFound, NotLeader */
   pauseProposals(group: number): ProposalPause;
+  /** Undefined unless a peer copies the group from this node. */
+  writeBudgetOf(group: number): WriteBudget | undefined;
   /** Resolves when a replica has applied all that was committed before the call. It never trusts a read lease. */
   readWithQuorum(group: number, signal: AbortSignal): Promise<void>;
   /**
@@ -53,6 +56,10 @@ class NodeServices implements MemberServices {
 
   get keyspaceTraffic(): KeyspaceTraffic {
     return this.#node.traffic.keyspaces;
+  }
+
+  writeBudgetOf(group: number): WriteBudget | undefined {
+    return this.#node.member?.data.groups.set.get(group)?.requests.budget;
   }
 
   serveRequests<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void {

@@ -5,6 +5,7 @@ import { type Deadline, delay, type Runtime } from '@flotilla/runtime';
 import { untilAborted } from '../host/async/waits.js';
 import type { HostedGroups } from '../host/group-set/hosted-groups.js';
 import type { Proposed } from '../host/group/completion-sink.js';
+import { exceedsWriteBudget } from '../host/group/write-budget.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
 import { type PeerRequests, RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { repeat, type RetryRule } from '../host/session/retries.js';
@@ -105,13 +106,16 @@ export class LeaderRequests {
     given?: AbortSignal,
   ): Promise<Proposed> {
     let isSent = false;
-    const expired = (): Error => (isSent ? unanswered(group, timeoutMs) : this.#noLeader('propose', group, timeoutMs));
+    let excess: FlotillaError | undefined;
+    const expired = (): Error =>
+      isSent ? unanswered(group, timeoutMs) : (excess ?? this.#noLeader('propose', group, timeoutMs));
     return this.#withLeader(group, { ms, signal: given, expired }, async (leader, signal) => {
       isSent = true;
       try {
         return await this.#proposeAt(leader, group, command, timeoutMs, signal);
       } catch (error) {
         isSent = !isRetryable(error);
+        excess = exceedsWriteBudget(error) ? error : undefined;
         throw error;
       }
     });
@@ -125,7 +129,8 @@ export class LeaderRequests {
   ): Promise<T> {
     const rule: RetryRule = {
       isTemporary: isRetryable,
-      pause: (_error, _count, signal) => delay(this.#runtime, RETRY_MS, signal),
+      pause: (error, _count, signal) =>
+        delay(this.#runtime, (exceedsWriteBudget(error) ? error.details.retryAfterMs : undefined) ?? RETRY_MS, signal),
     };
     return repeat(this.#runtime, deadline, rule, async (signal) =>
       attempt(await this.#leaders.wait(group, signal), signal),
@@ -168,7 +173,7 @@ export class LeaderRequests {
 /** Whether the attempt certainly had no effect, and a retry may succeed. */
 function isRetryable(error: unknown): boolean {
   if (!isFlotillaError(error) || error.outcome !== 'definite') return false;
-  return ['NotLeader', 'NotReady', 'Unreachable', 'ProposalDropped'].includes(error.code);
+  return ['NotLeader', 'NotReady', 'Unreachable', 'ProposalDropped'].includes(error.code) || exceedsWriteBudget(error);
 }
 
 function unanswered(group: number, ms: number): FlotillaError<'Timeout'> {

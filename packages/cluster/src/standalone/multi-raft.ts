@@ -147,8 +147,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   }
 
   /**
-   * Founds a group on this node. Call it on each of the first `voters` with the same list. If the group is held, it only
-   * checks the list, so a program may call it at every start. Editing the list adds no member: use `changeMembers`.
+   * Founds a group on this node. Call it on each of the first `voters` with the same list. If the group is held, it
+   * only checks the list, so a program may call it at every start. To add a member, use `changeMembers`.
    *
    * Rejects with InvalidArgument for bad ids or a list without this node; with InvalidConfig if the group exists with
    * other founders, here or on a listed node; with UnknownIncarnation if this node has lost its folder; and with

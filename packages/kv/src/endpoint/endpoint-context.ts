@@ -1,3 +1,4 @@
+import type { WriteBudget } from '@flotilla/cluster/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { FullNode } from './endpoint-node.js';
@@ -18,6 +19,8 @@ export interface EndpointContext {
   readonly meter: RequestMeter;
   /** Counts a request, so that the rebalancer can split a busy group. */
   readonly countRequest: (group: number, keyspace: number, vshard: number | undefined) => void;
+  /** Undefined unless another member copies the group. */
+  readonly writeBudgetOf: (group: number) => WriteBudget | undefined;
 }
 
 /** Limits of the endpoint. A request that would exceed one is refused with `Overloaded` and has no effect. */

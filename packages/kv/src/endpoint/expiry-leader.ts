@@ -1,4 +1,4 @@
-import type { ProposalSink } from '@flotilla/cluster';
+import type { UncopiedSink } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import { type Command, encodeCommand } from '@flotilla/protocol';
@@ -245,7 +245,8 @@ export class ExpiryLeader {
   #propose(keyspace: number, fields: Partial<KeyCheckpointOperation>, ended?: Proceed): FlotillaError | undefined {
     const { node, leases } = this.#parts;
     let refusal: FlotillaError | undefined;
-    const sink: ProposalSink = {
+    const sink: UncopiedSink = {
+      leavesBytesUnchanged: true,
       applied: (_slot, group, _index, term) => ended?.(term === this.term ? undefined : notLeader(group)),
       failed: (_slot, error) => {
         refusal = error;

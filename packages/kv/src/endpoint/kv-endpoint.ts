@@ -116,7 +116,8 @@ export class KvEndpoint implements AsyncDisposable {
   constructor(options: KvEndpointOptions) {
     const { groups, runtime = systemRuntime } = options;
     const node = withDefaults(options.node);
-    const traffic = servicesOf(options.node)?.keyspaceTraffic;
+    const services = servicesOf(options.node);
+    const traffic = services?.keyspaceTraffic;
     const context: EndpointContext = {
       node,
       groups,
@@ -126,6 +127,7 @@ export class KvEndpoint implements AsyncDisposable {
       leaders: new LeaderCache(node),
       readers: new HistoryReaders(runtime),
       meter: new RequestMeter(runtime),
+      writeBudgetOf: (group) => services?.writeBudgetOf(group),
       countRequest: (group, keyspace, vshard) => {
         if (vshard !== undefined) node.countRequest(vshard);
         else if (isMovableKeyspace(keyspace)) traffic?.count(group, keyspace, runtime.now());

@@ -1,4 +1,5 @@
-import type { LeaderChange, ProposalSink } from '@flotilla/cluster';
+import type { LeaderChange } from '@flotilla/cluster';
+import type { UncopiedSink } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, type LeaseListAnswer, type LeaseState } from '@flotilla/protocol';
@@ -282,7 +283,8 @@ export class LeaseKeeper {
       failure ??= error;
       if (--left === 0) finish();
     };
-    const sink: ProposalSink = {
+    const sink: UncopiedSink = {
+      leavesBytesUnchanged: true,
       applied: (_slot, group, _index, term) => ended(term === led.term ? undefined : notLeader(group, undefined)),
       failed: (_slot, error) => ended(error),
     };

@@ -23,6 +23,7 @@ import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
 import { noMachine } from '../state-machine/call-handler.js';
+import { admitCommand } from './copy-budget.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
@@ -61,6 +62,7 @@ export class Proposals implements ProposalSink {
   readonly #groups: EndpointContext['groups'];
   readonly #leaders: LeaderCache;
   readonly #countRequest: EndpointContext['countRequest'];
+  readonly #writeBudgetOf: EndpointContext['writeBudgetOf'];
   readonly #meter: RequestMeter;
   readonly #expiry: ExpiryKeeper;
   readonly #sessions: SessionTrimmer;
@@ -73,7 +75,7 @@ export class Proposals implements ProposalSink {
   #refusal: FlotillaError | undefined;
 
   constructor(
-    { node, groups, leaders, meter, runtime, countRequest }: EndpointContext,
+    { node, groups, leaders, meter, runtime, countRequest, writeBudgetOf }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
     leases: LeaseKeeper,
@@ -84,6 +86,7 @@ export class Proposals implements ProposalSink {
     this.#leaders = leaders;
     this.#node = node;
     this.#countRequest = countRequest;
+    this.#writeBudgetOf = writeBudgetOf;
     this.#meter = meter;
     this.#admission = new WriteAdmission(node, runtime.memory?.()?.totalBytes);
     this.#leases = leases;
@@ -177,7 +180,7 @@ export class Proposals implements ProposalSink {
         isCancelled: () => waiting.requester.closed || this.#cancelled.get(waiting.requester)?.get(waiting.id) === true,
         store: () => storeFor(this.#groups, group, command),
         answer: (result) => this.applied(slot, group, 0, 0, result),
-        propose: (logged) => this.#node.submit(group, entryOf(logged), this, slot),
+        propose: (logged) => this.#submitWithinBudget(group, command, entryOf(logged), slot),
         proposeWhenRoom: (logged, ended) => {
           waiting.ended = ended;
           return this.#submitWhenRoom(command, entryOf(logged), waiting, slot);
@@ -194,7 +197,7 @@ export class Proposals implements ProposalSink {
     const wait: { isOver: boolean; end?: () => void } = { isOver: false };
     waiting.bytes = entry.length;
     this.#whenRoom(command, waiting, (error) => {
-      if (error === undefined) this.#node.submit(waiting.group, entry, this, slot);
+      if (error === undefined) this.#submitWithinBudget(waiting.group, command, entry, slot);
       else this.failed(slot, error);
       wait.isOver = true;
       wait.end?.();
@@ -218,7 +221,14 @@ export class Proposals implements ProposalSink {
     } catch (error) {
       return this.failed(slot, toFlotillaError(error));
     }
-    this.#node.submit(group, entry, this, slot);
+    this.#submitWithinBudget(group, command, entry, slot);
+  }
+
+  #submitWithinBudget(group: number, command: Command, entry: Uint8Array, slot: number): void {
+    const budget = this.#writeBudgetOf(group);
+    const refusal = budget && admitCommand(budget, command, entry.length);
+    if (refusal === undefined) this.#node.submit(group, entry, this, slot);
+    else this.failed(slot, refusal);
   }
 
   /** Keeps an invalid envelope, which every replica would reject, out of the log. Undefined: it holds no command. */

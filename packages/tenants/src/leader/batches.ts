@@ -1,6 +1,6 @@
 // How the jobs that wait for one tenant are done together.
 import { toHex } from '@flotilla/bytes';
-import { okResult } from '@flotilla/cluster/internal';
+import { exceedsWriteBudget, okResult } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
@@ -78,6 +78,10 @@ export async function runWrites(
     }
     return await runAndLog(operations, tenant, fresh, { log, unended });
   } catch (error) {
+    if (exceedsWriteBudget(error)) {
+      fresh[0]?.request.fail(error);
+      return [...fresh.slice(1), ...repeats];
+    }
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
     return await log(operations.withoutChange(tenant, 'confirm', [[refusalOf(error)]]));
   }

@@ -1,5 +1,5 @@
 import { ByteReader } from '@flotilla/bytes';
-import { regainLeadership } from '@flotilla/cluster/internal';
+import { regainLeadership, servicesOf, type WriteBudget } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import type { WorkFacts, TenantWork } from '@flotilla/machine/internal';
@@ -45,6 +45,8 @@ const [VERSIONS_AT_ONCE, VERSION_BYTES] = [256, 6];
 
 /** A run whose change is not logged yet. */
 export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders' | 'recorded'> {
+  /** About how many bytes of the log its change takes. Absent if it has none. */
+  readonly changedBytes?: number;
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
   log(payload: Payload): Promise<boolean>;
   /** Counts the first call as failed, although it has returned. */
@@ -129,6 +131,11 @@ export class TenantOperations {
       log: (payload) => this.proposer.propose(group, entry, payload),
       [Symbol.dispose]: () => undefined,
     };
+  }
+
+  /** Undefined unless another member copies the group. */
+  writeBudgetOf(group: number): WriteBudget | undefined {
+    return servicesOf(this.#member.node)?.writeBudgetOf(group);
   }
 
   /** Returns the term. @throws {FlotillaError} NotLeader */
@@ -381,6 +388,7 @@ export class TenantOperations {
       runMs: run.runMs,
       callerReaders: run.callerReaders,
       recorded: run.recorded,
+      changedBytes: first && first.after === undefined ? run.writtenPages * PAGE_BYTES : (first?.changes.length ?? 0),
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };

@@ -1,9 +1,11 @@
 // A command's rows and its actions must take effect together. Its SQL runs first, and only records the actions. The
 // leader then replays those, and may refuse one, as for a full quota. The rows of that command are in one change with
 // all others of its batch. So the change counts only if the replay accepts each command that has returned.
+import type { WriteBudget } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
 import type { RanBatch, RanCall, Replayed } from '@flotilla/machine/internal';
 import { databaseOf, storedKeyOfTenant } from '../format/tenant-record.js';
+import { callsWithinBudget, spendOnCalls } from './copy-budget.js';
 import type { CallsOfCaller, WriteJob } from './jobs.js';
 import { instanceOf, type PreparedTenant } from './prepared-tenant.js';
 import type { Ran, TenantOperations } from './tenant-operations.js';
@@ -25,8 +27,42 @@ export interface Passed<T> extends Ran {
   readonly replayed?: Replayed<T>;
 }
 
-/** Runs the first of the commands, at least one. Rejects as `TenantOperations.command` does. */
-export async function runBothPasses<T>(
+/**
+ * Runs the first of the commands, at least one. Rejects as `TenantOperations.command` does, and with Overloaded if the
+ * first command exceeds the budget of a group that is being copied.
+ */
+export function runBothPasses<T>(
+  operations: TenantOperations,
+  tenant: PreparedTenant,
+  commands: Commands<T>,
+): Promise<Passed<T>> {
+  const budget = operations.writeBudgetOf(tenant.group);
+  const run = (callsMax: number): Promise<Passed<T>> => runPasses(operations, tenant, { ...commands, callsMax });
+  return budget === undefined ? runPasses(operations, tenant, commands) : runWithin(budget, tenant.key, commands, run);
+}
+
+async function runWithin<T>(
+  budget: WriteBudget,
+  key: string,
+  commands: Commands<T>,
+  run: (callsMax: number) => Promise<Passed<T>>,
+): Promise<Passed<T>> {
+  const calls = commands.jobs.flatMap(({ task }) => (task as CallsOfCaller).calls).slice(0, commands.callsMax);
+  for (let callsMax = callsWithinBudget(budget, key, calls); ; callsMax = 1) {
+    const ran = await run(callsMax);
+    const outcomes = ran.outcomes.flat();
+    const otherBytes = outcomes.reduce((sum, { length }) => sum + length, ran.replayed?.work?.length ?? 0);
+    let fits = false;
+    try {
+      fits = spendOnCalls(budget, key, calls.slice(0, outcomes.length), (ran.changedBytes ?? 0) + otherBytes);
+      if (fits) return ran;
+    } finally {
+      if (!fits) ran[Symbol.dispose]();
+    }
+  }
+}
+
+async function runPasses<T>(
   operations: TenantOperations,
   tenant: PreparedTenant,
   commands: Commands<T>,

@@ -30,7 +30,7 @@ type GroupEvent =
     }
   /** A peer has received a snapshot of the group. */
   | { readonly name: 'snapshot.sent'; readonly group: number; readonly peer: number }
-  /** The group accepts commands more slowly, so that a peer which gets its snapshot can catch up. */
+  /** The group has begun to refuse its heaviest writers, so that a peer which gets its snapshot can catch up. */
   | { readonly name: 'snapshot.commands_slowed'; readonly group: number }
   /** A snapshot did not reach the peer. It will be sent again. */
   | { readonly name: 'snapshot.failed'; readonly group: number; readonly peer: number; readonly error: string };

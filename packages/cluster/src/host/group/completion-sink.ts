@@ -13,7 +13,10 @@ export interface ProposalSink {
   failed(slot: number, error: FlotillaError): void;
 }
 
-/** The sink of a proposer that changes neither its commands nor their results, so that they need not be copied. */
+/**
+ * The sink of one of Flotilla's own proposers. It changes neither its commands nor their results, so they need not be
+ * copied. The group does not apply its `WriteBudget` to these proposals.
+ */
 export interface UncopiedSink extends ProposalSink {
   readonly leavesBytesUnchanged: true;
 }

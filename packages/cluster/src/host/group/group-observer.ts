@@ -62,6 +62,6 @@ export interface GroupObserver {
    * @param isOwnFault Whether this node could not take or read its snapshot
    */
   snapshotSent?(group: number, peer: number, error: Error | undefined, isOwnFault?: boolean): void;
-  /** The commands of the group have begun to wait for a peer that gets a snapshot, or catches up after one. */
+  /** The group has begun to refuse its heaviest writers for a peer that gets a snapshot, or catches up after one. */
   commandsSlowed?(group: number): void;
 }

@@ -20,6 +20,7 @@ import { ProposalQueue } from './proposal-queue.js';
 import { ProposalTable } from './proposal-table.js';
 import type { ReadLease } from './read-lease.js';
 import { ReadQueue } from './read-queue.js';
+import type { WriteBudget } from './write-budget.js';
 
 /** Low enough that read contexts stay small integers for the JavaScript engine. */
 const FIRST_CONTEXT_MAX = 2 ** 29;
@@ -57,6 +58,8 @@ export class GroupRequests {
   readonly confChanges: ConfChangeProposals;
   readonly transfers: LeadershipTransfers;
   readonly lease: ReadLease;
+  /** Set while a peer copies this group, or catches up after that. */
+  budget: WriteBudget | undefined = undefined;
   readonly #queue = new ProposalQueue();
   readonly #group: RequestingGroup;
   readonly #now: () => number;
@@ -64,7 +67,6 @@ export class GroupRequests {
   readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
   #isPaused = false;
-  #isThrottled = false;
   #readsNeedQuorum = false;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
@@ -102,13 +104,20 @@ export class GroupRequests {
 
   /** Queues a command for the next turn, or fails it. */
   addProposal(command: Uint8Array, sink: ProposalSink, slot: number): void {
-    const refusal = this.#refuseProposal(command);
+    const refusal = this.#refuseProposal(command) ?? this.#refuseExcess(command, sink);
     if (refusal !== undefined) {
       sink.failed(slot, refusal);
       return;
     }
     this.#queue.add(command, sink, slot);
     if (this.#queue.size === 1) this.#group.wake();
+  }
+
+  /** Flotilla's own proposers ask the budget themselves, since they know who writes, and what must never be refused. */
+  #refuseExcess(command: Uint8Array, sink: ProposalSink): FlotillaError | undefined {
+    return this.budget === undefined || 'leavesBytesUnchanged' in sink
+      ? undefined
+      : this.budget.admit('', command.length);
   }
 
   #refuseProposal(command: Uint8Array): FlotillaError | undefined {
@@ -173,12 +182,6 @@ export class GroupRequests {
     if (!this.#isPaused) return;
     this.#isPaused = false;
     this.#group.wake();
-  }
-
-  /** Keeps proposals in the queue for a moment, to slow them down. It does not affect `pauseProposals`. */
-  throttleProposals(isThrottled: boolean): void {
-    this.#isThrottled = isThrottled;
-    if (!isThrottled && this.#queue.size > 0) this.#group.wake();
   }
 
   /** Has a quorum confirm the reads of the next turn, also where a lease would trust the clock. */
@@ -257,7 +260,7 @@ export class GroupRequests {
 
   /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isPaused && !this.#isThrottled && !this.#isTransferring) this.#propose();
+    if (this.#queue.size > 0 && !this.#isPaused && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#requestReadIndex();
   }

@@ -1,16 +1,23 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import type { WriteBudget } from '../group/write-budget.js';
 import { CatchUpPace, type PacedGroup, type TransferProgress } from './catch-up-pace.js';
 
 const MIB = 1_048_576;
 const PEER = 2;
 
-/** A node whose logs may hold `nodeMib`. Each of its groups is offered 10 entries of 1 MiB a second. */
-function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
+/** The writes that arrive in a tenth of a second, whatever has become of the earlier ones. */
+type Load = (step: number) => (readonly [writer: string, bytes: number])[];
+
+const UPLOADS: Load = (step) => [[`user ${step % 100}`, MIB]];
+
+/** A node whose logs may hold `nodeMib`. Each of its groups is offered `load`. */
+function nodeWith(nodeMib: number, nodeEntriesMax = Infinity, load = UPLOADS) {
   const world = new VirtualWorld({ seed: 1 });
   const transfers = new Map<PacedGroup, TransferProgress>();
   const interrupted = new Set<PacedGroup>();
-  const seen = { isLogDropped: false, slowed: 0, longestPauseMs: 0 };
+  const seen = { isLogDropped: false, slowed: 0, refusedTinyWrites: 0 };
+  let steps = 0;
   const pace = new CatchUpPace<PacedGroup>(
     world.createRuntime(),
     { nodeBytesMax: nodeMib * MIB, nodeEntriesMax },
@@ -24,20 +31,23 @@ function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
   const addLeader = (learners: number[] = []) => leaders[leaders.push(leaderWith(learners)) - 1]!;
   const send = (group: PacedGroup, mib: number): void =>
     void transfers.set(group, { index: group.appliedIndex, totalBytes: mib * MIB, sentBytes: 0 });
-  /** Resolves to the number of entries that were accepted. The rates are in MiB. */
+  /** Resolves to the number of writes of the load that were accepted. The rates are in MiB. */
   const run = async (seconds: number, { sentPerSecond = 0, storedPerSecond = 0 } = {}): Promise<number> => {
     let accepted = 0;
-    for (let step = 0; step < 10 * seconds; step++) {
+    for (let step = 0; step < 10 * seconds; step++, steps++) {
       for (const { group, state } of leaders) {
-        if (!state.isThrottled) {
-          group.log.bytes = ++group.appliedIndex * MIB;
-          accepted++;
+        const write = (writer: string, bytes: number): boolean => {
+          if (group.requests.budget?.admit(writer, bytes) !== undefined) return false;
+          state.ends[++group.appliedIndex] = group.log.bytes += bytes;
           pace.applied(group);
+          return true;
+        };
+        for (const [writer, bytes] of load(steps)) {
+          if (write(writer, bytes)) accepted++;
+          else if (writer === 'quiet') seen.refusedTinyWrites++;
         }
-        state.pausedMs = state.isThrottled ? state.pausedMs + 100 : 0;
-        seen.longestPauseMs = Math.max(seen.longestPauseMs, state.pausedMs);
         seen.isLogDropped ||= pace.mustDropLog(group);
-        state.stored = Math.min(group.appliedIndex, state.stored + storedPerSecond / 10);
+        state.storedBytes = Math.min(group.log.bytes, state.storedBytes + (storedPerSecond * MIB) / 10);
       }
       for (const [group, transfer] of transfers) {
         transfer.sentBytes += (sentPerSecond * MIB) / 10;
@@ -51,30 +61,31 @@ function nodeWith(nodeMib: number, nodeEntriesMax = Infinity) {
 }
 
 function leaderWith(learners: number[]) {
-  const state = { isThrottled: false, pausedMs: 0, isPeerActive: true, stored: 0 };
+  const state = { isPeerActive: true, storedBytes: 0, ends: [0] };
   const group = {
+    id: 1,
     state: 'running' as const,
     isLeader: true,
     appliedIndex: 0,
     isRecentlyActive: () => state.isPeerActive,
-    raw: { term: 1, match: () => Math.floor(state.stored) },
+    raw: { term: 1, match: () => state.ends.findLastIndex((end) => end <= state.storedBytes) },
     log: {
       bytes: 0,
       length: Infinity,
-      bytesAfter: (index: number): number | undefined => group.log.bytes - index * MIB,
+      bytesAfter: (index: number): number | undefined => group.log.bytes - state.ends[index]!,
     },
     confState: { learners },
-    requests: { throttleProposals: (is: boolean) => void Object.assign(state, { isThrottled: is, pausedMs: 0 }) },
+    requests: { budget: undefined as WriteBudget | undefined },
   };
   return { state, group };
 }
 
-function underLoad(learners: number[] = [], nodeMib = 1_024, nodeEntriesMax = Infinity) {
-  const node = nodeWith(nodeMib, nodeEntriesMax);
+function underLoad(learners: number[] = [], nodeMib = 1_024, nodeEntriesMax = Infinity, load = UPLOADS) {
+  const node = nodeWith(nodeMib, nodeEntriesMax, load);
   return { ...node, ...node.addLeader(learners) };
 }
 
-/** The peer has got a snapshot, and lacks 50 entries. */
+/** The peer has got a snapshot, and lacks the writes of 5 s. */
 async function afterTransfer(learners: number[] = []) {
   const load = underLoad(learners);
   await load.run(5);
@@ -113,12 +124,49 @@ test('a transfer whose log fits slows no command', async () => {
   expect(seen.slowed).toBe(0);
 });
 
-test('no pause lasts over 5 s, however slow the transfer is', async () => {
-  const { group, send, seen, run } = underLoad([], 128);
-  send(group, 1_000);
-  await run(60, { sentPerSecond: 0.1 });
-  expect(seen.longestPauseMs).toBeGreaterThan(4_000);
-  expect(seen.longestPauseMs).toBeLessThanOrEqual(5_000);
+const LOADS: [string, Load][] = [
+  ['large writes', UPLOADS],
+  ['many users who each upload a little', (step) => [0, 1, 2].map((at) => [`user ${(3 * step + at) % 100}`, 36_000])],
+  ['one writer of small commands', () => Array.from({ length: 100 }, () => ['busy', 1_000])],
+  ['ten writers of small commands', () => Array.from({ length: 100 }, (_, at) => [`busy ${at % 10}`, 1_000])],
+];
+
+test.for(LOADS)('a slow copy ends under %s, and no tiny write is refused', async ([, heavy]) => {
+  const load: Load = (step) => (step % 5 === 0 ? [...heavy(step), ['quiet', 200]] : heavy(step));
+  const { pace, group, state, send, seen, run } = underLoad([PEER], 64, Infinity, load);
+  send(group, 80);
+  expect(await run(159.9, { sentPerSecond: 0.5 })).toBeGreaterThan(330);
+  pace.delivered(group, PEER, 0);
+  let leastLagBytes = Infinity;
+  for (let step = 0; step < 3_000 && pace.neededAfter(group) < Infinity; step++) {
+    await run(0.1, { sentPerSecond: 0.5, storedPerSecond: 0.5 });
+    leastLagBytes = Math.min(leastLagBytes, group.log.bytes - state.storedBytes);
+  }
+  expect(pace.neededAfter(group)).toBe(Infinity);
+  // A learner is promoted if it is less than a tick of 50 ms behind.
+  expect(leastLagBytes).toBeLessThan(0.05 * 0.5 * MIB);
+  expect(seen).toEqual({ isLogDropped: false, slowed: 1, refusedTinyWrites: 0 });
+});
+
+test('a write that would push the log over its limit is refused, although bytes are spare', async () => {
+  const { group, send, run } = underLoad([], 128);
+  send(group, 100);
+  await run(0.1, { sentPerSecond: 1 });
+  expect(group.requests.budget?.refusal('backfill', 60 * MIB)).toMatchObject({
+    code: 'Overloaded',
+    outcome: 'definite',
+  });
+  expect(group.requests.budget?.refusal('backfill', 20 * MIB)).toBeUndefined();
+});
+
+test('a refused write is admitted once the transfer has ended, although nothing was applied meanwhile', async () => {
+  const { group, send, run } = underLoad([], 128, Infinity, (step) => (step < 20 ? UPLOADS(step) : []));
+  send(group, 100);
+  await run(2);
+  const { budget } = group.requests;
+  expect(budget?.refusal('user', MIB)).toBeDefined();
+  await run(0.2, { sentPerSecond: 1_000 });
+  expect([budget?.refusal('user', MIB), group.requests.budget]).toEqual([undefined, undefined]);
 });
 
 test('an interrupted transfer loses its log once that has half of the planned size', async () => {
@@ -173,8 +221,8 @@ test('a peer that is slower than the commands catches up after its snapshot, and
   expect(await run(10, { storedPerSecond: 4 })).toBe(100);
 });
 
-test('a fast peer slows no command', async () => {
-  const { run } = await afterTransfer();
+test.for([[[]], [[PEER]]])('a fast peer slows no command, with the learners %j', async ([learners]) => {
+  const { run } = await afterTransfer(learners);
   expect(await run(30, { storedPerSecond: 30 })).toBe(300);
 });
 

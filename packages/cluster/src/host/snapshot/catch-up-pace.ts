@@ -1,5 +1,6 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { Group } from '../group/group.js';
+import { type Allowance, UNLIMITED, WriteBudget } from '../group/write-budget.js';
 import type { SnapshotOptions } from './snapshot-options.js';
 import { type Backlog, STUCK_AFTER_MS, type TrailedGroup, TrailingPeers } from './trailing-peers.js';
 
@@ -8,23 +9,22 @@ const LIMIT_SHARE = 1 / 2;
 /**
  * Parts of that limit.
  *
- * - `slack`: a backlog may first grow by this much, so that a short transfer or restore slows no command.
- * - `planned`: the running transfers spend this much. The rest is for the commands that a pause releases at once.
- * - `brake`: from here on, the groups with the longest backlogs wait even within their allowances.
+ * - `slack`: a backlog may first grow by this much, so that a short transfer or restore refuses no command.
+ * - `planned`: the running transfers spend this much.
+ * - `reserve`: the part of `planned` that the groups keep for their light writers.
+ * - `brake`: from here on, the groups with the longest backlogs have no spare bytes, whatever their peers have taken.
  */
-const OF_LIMIT = { slack: 1 / 16, planned: 1 / 2, brake: 3 / 4 };
+const OF_LIMIT = { slack: 1 / 16, planned: 1 / 2, reserve: 1 / 8, brake: 3 / 4 };
 /** Files can grow while they are sent, so at least this part of a snapshot always counts as unsent. */
 const UNSENT_SHARE_MIN = 1 / 16;
-/** The rate of commands while a peer is stuck, in bytes per ms, and the longest pause for that rate, in ms. */
-const STUCK = { rate: 500, pauseMsMax: 2_000 };
-/** No pause is longer, in ms. That is half of a call's default timeout, since serving comes before any transfer. */
-const PAUSE_MS_MAX = 5_000;
+/** The rate of commands while a peer is stuck, in bytes per ms, and how many bytes may be saved. */
+const STUCK = { rate: 500, burstBytes: 1_000_000 };
 /** The time between two measurements of the backlogs, in ms. */
 const MEASURE_MS = 20;
 
 /** The part of a group that is paced. */
-export interface PacedGroup extends TrailedGroup, Pick<Group, 'state'> {
-  readonly requests: { throttleProposals(isThrottled: boolean): void };
+export interface PacedGroup extends TrailedGroup, Pick<Group, 'id' | 'state'> {
+  readonly requests: Pick<Group['requests'], 'budget'>;
 }
 
 /** How far a snapshot has come on its way to a peer. It is the same object for a whole attempt. */
@@ -52,20 +52,17 @@ interface MeasuredTransfer {
 
 /** A group that keeps its log for peers. */
 interface Holder {
+  readonly budget: WriteBudget;
   heldBytes: number;
-  isThrottled: boolean;
-  /** Until then, its commands also wait for a peer that is stuck. */
-  pausedUntilMs: number;
-  /** The end of the present pause at the latest. */
-  releaseAtMs: number;
-  wasThrottled: boolean;
+  /** The bytes that are spare while a peer is stuck. */
+  stuckSpareBytes: number;
 }
 
 /**
- * Slows the commands of a machine on disk while its snapshot is sent, and until the peer has caught up. That can take
+ * Gives a machine on disk a budget of bytes while its snapshot is sent, and until the peer has caught up. That can take
  * hours, and the log after the snapshot stays in memory. So each byte that is sent allows the commands an equal part of
  * the memory that is left. At full speed the log would reach its limit first, and the peer would need one snapshot
- * after another. Commands never wait for long, so a peer that is stuck or far too slow lets the log reach the limit.
+ * after another. Serving comes before any transfer, so a peer that is stuck lets the log reach the limit.
  */
 export class CatchUpPace<G extends PacedGroup> {
   readonly #runtime: Runtime;
@@ -77,11 +74,9 @@ export class CatchUpPace<G extends PacedGroup> {
   readonly #entryBytesMin: number;
   readonly #holders = new Map<G, Holder>();
   readonly #measured = new WeakMap<TransferProgress, MeasuredTransfer>();
-  /** The timer does not set it, so that the commands which it releases are measured at once. */
   #measuredAtMs = -Infinity;
-  #timer: Timer | undefined;
 
-  /** @param slowed Called when the commands of a group first wait for a transfer */
+  /** @param slowed Called when a group first refuses a command for a transfer */
   constructor(
     runtime: Runtime,
     budget: Pick<SnapshotOptions, 'nodeBytesMax' | 'nodeEntriesMax'>,
@@ -111,7 +106,7 @@ export class CatchUpPace<G extends PacedGroup> {
   mustDropLog(group: G): boolean {
     const others = [...this.#holders.keys()].filter((each) => each !== group).map((each) => this.#heldBytes(each));
     const own = this.#heldBytes(group);
-    // Commands do not wait for an interrupted transfer. Beginning it anew is better than resuming without any budget.
+    // An interrupted transfer limits no command. Beginning it anew is better than resuming without any budget.
     const isInterrupted =
       this.#transfers.progressOf(group).length === 0 && this.#trailing.neededAfter(group) === Infinity;
     if (isInterrupted && own > (this.#limitBytes * OF_LIMIT.planned) / 2) return true;
@@ -122,50 +117,66 @@ export class CatchUpPace<G extends PacedGroup> {
   applied(group: G): void {
     if (!this.#holders.has(group)) {
       if (this.neededAfter(group) === Infinity) return;
-      this.#holders.set(group, {
-        heldBytes: 0,
-        isThrottled: false,
-        pausedUntilMs: -Infinity,
-        releaseAtMs: -Infinity,
-        wasThrottled: false,
-      });
+      this.#holders.set(group, { budget: this.#newBudget(group), heldBytes: 0, stuckSpareBytes: 0 });
+      return this.#measure();
     }
-    const nowMs = this.#runtime.now();
-    if (nowMs - this.#measuredAtMs < MEASURE_MS) return;
-    this.#measuredAtMs = nowMs;
-    this.#measure();
+    this.#refresh();
   }
 
-  stop(): void {
-    this.#timer?.cancel();
+  #newBudget(group: G): WriteBudget {
+    let wasReported = false;
+    const refused = (): void => {
+      if (!wasReported) this.#slowed(group);
+      wasReported = true;
+    };
+    const source = { now: () => this.#runtime.now(), refresh: () => this.#refresh(), refused };
+    return (group.requests.budget = new WriteBudget(group.id, source, this.#entryBytesMin));
+  }
+
+  #refresh(): void {
+    if (this.#runtime.now() - this.#measuredAtMs >= MEASURE_MS) this.#measure();
   }
 
   #measure(): void {
+    const nowMs = this.#runtime.now();
+    const passedMs = nowMs - this.#measuredAtMs;
+    this.#measuredAtMs = nowMs;
     for (const [group, holder] of this.#holders) {
       holder.heldBytes = this.#heldBytes(group);
       if (group.state === 'running' && this.neededAfter(group) < Infinity) continue;
       this.#holders.delete(group);
-      this.#pace(group, holder, []);
+      group.requests.budget = undefined;
+      holder.budget.allow(UNLIMITED);
     }
-    const holders = [...this.#holders.values()];
-    const heldBytes = sum(holders.map((holder) => holder.heldBytes));
+    const { size } = this.#holders;
+    const heldBytes = sum([...this.#holders.values()].map((holder) => holder.heldBytes));
     const senders = [...this.#holders.keys()].filter((group) => this.#transfers.progressOf(group).length > 0).length;
-    const spareBytes = (this.#limitBytes * OF_LIMIT.planned - heldBytes) / senders;
+    const plannedBytes = (this.#limitBytes * (OF_LIMIT.planned - OF_LIMIT.reserve) - heldBytes) / senders;
+    const roomBytes = this.#limitBytes * OF_LIMIT.brake - heldBytes;
+    const reserveBytes = (this.#limitBytes * OF_LIMIT.reserve) / size;
     for (const [group, holder] of this.#holders) {
-      const isBraked = heldBytes > this.#limitBytes * OF_LIMIT.brake && holder.heldBytes >= heldBytes / holders.length;
       const backlogs = [
-        ...this.#transfers.progressOf(group).map((transfer) => this.#measureTransfer(group, transfer, spareBytes)),
+        ...this.#transfers.progressOf(group).map((transfer) => this.#measureTransfer(group, transfer, plannedBytes)),
         ...this.#trailing.measure(group),
       ];
-      this.#pace(group, holder, isBraked ? backlogs : backlogs.filter(({ isTooLong }) => isTooLong));
+      const addedBytes = Math.max(0, ...backlogs.map((backlog) => backlog.addedBytes));
+      const savedBytes = Math.min(STUCK.burstBytes, holder.stuckSpareBytes + passedMs * STUCK.rate);
+      const isStuck = ({ advancedAtMs }: Backlog): boolean => nowMs - advancedAtMs >= STUCK_AFTER_MS;
+      holder.stuckSpareBytes = backlogs.some(isStuck) ? savedBytes - addedBytes : 0;
+      const brakeBytes = roomBytes < 0 && holder.heldBytes >= heldBytes / size ? roomBytes : Infinity;
+      const allowances = backlogs.map((backlog): Allowance => {
+        const spareBytes = Math.min(backlog.spareBytes, brakeBytes);
+        if (isStuck(backlog))
+          return { spareBytes: Math.max(spareBytes, holder.stuckSpareBytes), reserveBytes, writeBytesMax: Infinity };
+        const writeBytesMax = Math.max(roomBytes, this.#limitBytes * OF_LIMIT.slack);
+        return { spareBytes, reserveBytes: Math.min(reserveBytes, backlog.reserveBytesMax), writeBytesMax };
+      });
+      holder.budget.allow(allowances.reduce(strictest, UNLIMITED));
     }
-    this.#timer?.cancel();
-    if (holders.some(({ isThrottled }) => isThrottled))
-      this.#timer = this.#runtime.setTimer(MEASURE_MS, () => this.#measure());
   }
 
-  /** @param spareBytes By how much the backlog may still grow until the end of the transfer */
-  #measureTransfer(group: G, transfer: TransferProgress, spareBytes: number): Backlog {
+  /** @param plannedBytes By how much the backlog may still grow until the end of the transfer */
+  #measureTransfer(group: G, transfer: TransferProgress, plannedBytes: number): Backlog {
     const { index, sentBytes, totalBytes } = transfer;
     const [nowMs, backlogBytes] = [this.#runtime.now(), this.#bytesAfter(group, index)];
     const last = this.#measured.get(transfer) ?? {
@@ -179,28 +190,12 @@ export class CatchUpPace<G extends PacedGroup> {
       if (nowMs - advancedAtMs >= STUCK_AFTER_MS) allowedBytes = Math.max(allowedBytes, backlogBytes);
       const unsentBytes = Math.max(totalBytes - last.sentBytes, totalBytes * UNSENT_SHARE_MIN);
       const sentShare = Math.min(1, (sentBytes - last.sentBytes) / unsentBytes);
-      allowedBytes += sentShare * Math.max(0, backlogBytes + spareBytes - allowedBytes);
+      allowedBytes += sentShare * Math.max(0, backlogBytes + plannedBytes - allowedBytes);
       advancedAtMs = nowMs;
     }
     this.#measured.set(transfer, { sentBytes, backlogBytes, allowedBytes, advancedAtMs });
-    return { addedBytes: backlogBytes - last.backlogBytes, isTooLong: backlogBytes > allowedBytes, advancedAtMs };
-  }
-
-  /** Commands wait while one of these backlogs has a peer that advances. Otherwise they go on at a fixed rate. */
-  #pace(group: G, holder: Holder, awaited: readonly Backlog[]): void {
-    const nowMs = this.#runtime.now();
-    if (!holder.isThrottled) {
-      const addedBytes = Math.max(0, ...awaited.map((backlog) => backlog.addedBytes));
-      holder.pausedUntilMs = nowMs + Math.min(STUCK.pauseMsMax, addedBytes / STUCK.rate);
-      holder.releaseAtMs = nowMs + PAUSE_MS_MAX;
-    }
-    const isThrottled =
-      nowMs < holder.releaseAtMs &&
-      awaited.some(({ advancedAtMs }) => nowMs < Math.max(holder.pausedUntilMs, advancedAtMs + STUCK_AFTER_MS));
-    if (isThrottled !== holder.isThrottled) group.requests.throttleProposals(isThrottled);
-    if (isThrottled && !holder.wasThrottled) this.#slowed(group);
-    holder.wasThrottled ||= isThrottled;
-    holder.isThrottled = isThrottled;
+    const addedBytes = backlogBytes - last.backlogBytes;
+    return { addedBytes, spareBytes: allowedBytes - backlogBytes, reserveBytesMax: Infinity, advancedAtMs };
   }
 
   #heldBytes(group: G): number {
@@ -212,6 +207,14 @@ export class CatchUpPace<G extends PacedGroup> {
     const entries = Math.min(log.length, appliedIndex - index);
     return Math.max(log.bytesAfter(index) ?? log.bytes, entries * this.#entryBytesMin);
   }
+}
+
+function strictest(one: Allowance, other: Allowance): Allowance {
+  return {
+    spareBytes: Math.min(one.spareBytes, other.spareBytes),
+    reserveBytes: Math.min(one.reserveBytes, other.reserveBytes),
+    writeBytesMax: Math.min(one.writeBytesMax, other.writeBytesMax),
+  };
 }
 
 function sum(values: readonly number[]): number {

@@ -75,7 +75,6 @@ export class SnapshotTaker {
     this.shrunk.stop();
     this.#idle.stop();
     this.#sleeping.stop();
-    this.#pace.stop();
   }
 
   /** A peer has stored the snapshot of a machine on disk, and now needs the entries after `index`. */

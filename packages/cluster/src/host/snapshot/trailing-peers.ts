@@ -7,6 +7,10 @@ export const STUCK_AFTER_MS = 5_000;
 const DOWN_AFTER_MS = 15_000;
 /** A learner is followed for this long after it has caught up, in ms. It must keep up until it is promoted. */
 const PROMOTION_MS = 10_000;
+/** Meanwhile, its backlog may grow by this much each time that it has caught up, so a fast learner limits nobody. */
+const CAUGHT_UP_SLACK_BYTES = 1_048_576;
+/** The reserve shrinks with the allowed backlog, down to this size, or light writers would keep the peer behind. */
+const RESERVE_BYTES_MIN = 16_384;
 
 /** The part of a group that tells how far its peers are behind. */
 export interface TrailedGroup extends Pick<Group, 'isLeader' | 'appliedIndex' | 'isRecentlyActive'> {
@@ -19,7 +23,10 @@ export interface TrailedGroup extends Pick<Group, 'isLeader' | 'appliedIndex' | 
 export interface Backlog {
   /** The bytes of the commands since the last measurement. */
   readonly addedBytes: number;
-  readonly isTooLong: boolean;
+  /** By how much it may grow; negative if it is too long. */
+  readonly spareBytes: number;
+  /** By how much more it may grow for writers that write little. */
+  readonly reserveBytesMax: number;
   /** When the peer last took a part of its snapshot or of the log. */
   readonly advancedAtMs: number;
 }
@@ -82,12 +89,16 @@ export class TrailingPeers {
     for (const [node, peer] of peers) {
       if (group.isRecentlyActive(node)) peer.activeAtMs = nowMs;
       const added = this.#isAwaited(group, peer) ? advance(group, node, peer, nowMs) : undefined;
-      if (peer.index >= peer.goal) peer.caughtUpAtMs = Math.min(peer.caughtUpAtMs, nowMs);
+      if (peer.index >= peer.goal) {
+        peer.caughtUpAtMs = Math.min(peer.caughtUpAtMs, nowMs);
+        peer.allowedBytes = Math.max(peer.allowedBytes, CAUGHT_UP_SLACK_BYTES);
+      }
       peer.goal = group.appliedIndex;
       const lingerMs = group.confState.learners.includes(node) ? PROMOTION_MS : 0;
       const { backlogBytes, allowedBytes, advancedAtMs } = peer;
+      const reserveBytesMax = Math.max(RESERVE_BYTES_MIN, allowedBytes / 2);
       if (added === undefined || nowMs >= peer.caughtUpAtMs + lingerMs) peers.delete(node);
-      else backlogs.push({ addedBytes: added, isTooLong: backlogBytes > allowedBytes, advancedAtMs });
+      else backlogs.push({ addedBytes: added, spareBytes: allowedBytes - backlogBytes, reserveBytesMax, advancedAtMs });
     }
     return backlogs;
   }
@@ -104,7 +115,7 @@ function advance({ log, raw }: TrailedGroup, node: number, peer: TrailingPeer, n
   if (before === undefined || after === undefined) return undefined;
   const addedBytes = before - peer.backlogBytes;
   if (index > peer.index) {
-    // Commands have gone on while the peer was stuck. They must not wait for all of that at once.
+    // Commands have gone on while the peer was stuck. Later commands must not pay for all of that.
     if (nowMs - peer.advancedAtMs >= STUCK_AFTER_MS) peer.allowedBytes = Math.max(peer.allowedBytes, before);
     peer.advancedAtMs = nowMs;
   }

@@ -4,7 +4,7 @@ const CLUSTER = { seed: 1, nodes: 6, groups: 12, movesMax: 4 };
 
 /** Scenarios in which nothing is healed for the cluster. Each is a plan for a `LastingFaultRun`. */
 export const LASTING_FAULT_SCENARIOS: Readonly<Record<string, LastingFaultPlan>> = {
-  // The group loses its leader with that server, and its stopped replicas elect no other, although most of them are alive.
+  // The group loses its leader with that server, and its stopped replicas elect no other, although most are alive.
   'stopped-group-and-dead-server': {
     ...CLUSTER,
     faults: [

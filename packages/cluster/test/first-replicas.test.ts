@@ -1,5 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
 import { expect, test, vi } from 'vitest';
 import { CATCH_UP } from '../src/control-plane/control/member-requests.js';
 import { CLUSTER_LEVEL } from '../src/index.js';
@@ -248,7 +249,9 @@ test('a question of the founder that fails is the only step that it repeats', as
     if (asked.length === 0) dials.mockClear();
     asked.push(`${node}/${options?.group}`);
     const fails = asked.at(-1) === '3/2' && asked.filter((each) => each === '3/2').length <= 2;
-    return fails ? Promise.reject(notReady('the node stalls')) : call(node, kind, question, options);
+    if (fails) return Promise.reject(notReady('the node stalls'));
+    // This answer is still on its way when the other question fails.
+    return delay(a.runtime, asked.at(-1) === '2/1' ? 1_000 : 0).then(() => call(node, kind, question, options));
   };
   await world.allReady(a);
   expect(asked.toSorted()).toEqual(['2/0', '2/1', '2/2', '3/0', '3/1', '3/2', '3/2', '3/2']);

@@ -203,6 +203,20 @@ test('a dial that waits for its turn can be aborted', async () => {
   await expect(begun).rejects.toMatchObject({ code: 'Aborted' });
 });
 
+test('a dial that was aborted before it began gets no turn', async () => {
+  await expect(new Page().sessions.begin('a', AbortSignal.abort())).rejects.toMatchObject({ code: 'Aborted' });
+});
+
+test('only one attempt goes without a pause to a server that was lost before the others', async () => {
+  const page = await connectedPage(SERVERS);
+  page.stop('a');
+  await page.wait(3_000);
+  page.stop('b', 'c');
+  const before = page.handshakes;
+  await page.wait(10_000);
+  expect(page.handshakes - before).toBe(1);
+});
+
 test('a handshake outlasts its dial, and is taken over by the next dial or else closed', async () => {
   const page = new Page();
   // Another script of the page has failed, so the browser delays each handshake by 1.3 to 3.8 s.

@@ -545,12 +545,27 @@ describe('a move without progress', () => {
   test.for([
     { what: 'has no leader', options: { leaders: { leaderOf: () => undefined } }, change: {}, isStalled: true },
     { what: 'goes to a full disk', options: {}, change: { cannotWrite: true }, isStalled: true },
+    { what: 'goes to a node that does not answer', options: {}, change: { node: 5 }, isStalled: true },
     { what: 'is still being copied', options: {}, change: { groups: [] }, isStalled: false },
     { what: 'goes to a node of release 0.7', options: {}, change: { receivedBytes: undefined }, isStalled: false },
   ])('counts as stalled if it $what: $isStalled', async ({ options, change, isStalled }) => {
     const sweeps = moving(2, { ...options, intervalMs: 0 }, change);
     await sweeps.world.advance(70_000);
     expect(sweeps.loop.troubles().stalledMoves).toHaveLength(Number(isStalled));
+  });
+
+  test('is not that of group 0, which waits until a draining node has left the data groups', async () => {
+    const sweeps = moving(2, { intervalMs: 0 });
+    const { topology, routing, targets } = sweeps.state;
+    const before = { ...routing.groups.get(0)!, voters: [1, 2, 3, 4] };
+    sweeps.state = {
+      ...sweeps.state,
+      topology: withNode(topology, { ...topology.nodes.get(2)!, state: 'draining' }),
+      routing: { ...routing, groups: new Map(routing.groups).set(0, before) },
+      targets: new Map(targets).set(0, { ...before, voters: [1, 3, 4] }),
+    };
+    await sweeps.world.advance(70_000);
+    expect(sweeps.loop.troubles().stalledMoves?.map(({ group }) => group)).not.toContain(0);
   });
 
   test('has the error of its last step as the reason', async () => {

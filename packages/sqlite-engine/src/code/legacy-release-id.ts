@@ -6,6 +6,7 @@ import { readablePathOf } from './readable-files.js';
 
 const TOKEN =
   /\s+|\/\/[^\n]*|\/\*[^]*?\*\/|('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[^]|[^`\\])*`|[\p{L}\p{N}_$]+|\.{3}|=>|[^])/gu;
+const PART_TOKENS = 1_024;
 
 /** @param functions In the order of their names */
 export function legacyIdOf(
@@ -23,8 +24,16 @@ export function legacyIdOf(
 }
 
 function plainTextOf(text: string): string {
-  return Array.from(text.matchAll(TOKEN))
-    .flatMap(([, token]) => (token === undefined || /^[(){};,]$/.test(token) ? [] : token))
-    .map((token) => (/^['"]/.test(token) ? token.slice(1, -1) : token))
-    .join(' ');
+  // The tokens of a bundle would take many times its size, so they are joined as they come.
+  const parts: string[] = [];
+  let tokens: string[] = [];
+  for (const [, token] of text.matchAll(TOKEN)) {
+    if (token === undefined || /^[(){};,]$/.test(token)) continue;
+    if (tokens.length === PART_TOKENS) {
+      parts.push(tokens.join(' '));
+      tokens = [];
+    }
+    tokens.push(/^['"]/.test(token) ? token.slice(1, -1) : token);
+  }
+  return [...parts, tokens.join(' ')].join(' ');
 }

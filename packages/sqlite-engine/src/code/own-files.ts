@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { tokTypes } from 'acorn';
 import { readablePathOf } from './readable-files.js';
-import { type SourceToken, sourceTokensOf } from './source-tokens.js';
+import { eachSourceToken, type SourceToken } from './source-tokens.js';
 
 /** An import, as the runtime has resolved it. */
 export interface ResolvedImport {
@@ -48,7 +48,7 @@ export function digestOfOwnFiles(module: string, resolved: readonly ResolvedImpo
 /** Their URLs, in the order of their specifiers. */
 function ownImportsOf(parent: string, text: string, resolved: readonly ResolvedImport[]): string[] {
   const loaded = new Map(resolved.map(({ specifier, url }) => [specifier, withoutQuery(url)]));
-  const { values, types } = specifiersIn(sourceTokensOf(text));
+  const { values, types } = specifiersIn(eachSourceToken(text));
   const specifiers = new Set([...values, ...[...loaded.keys()].filter((specifier) => !types.has(specifier))]);
   return [...specifiers].sort().flatMap((specifier) => {
     const url = loaded.get(specifier);
@@ -63,25 +63,27 @@ function fileAt(url: string): string | undefined {
 }
 
 /** Those of `import`, `export` and `require`. `types` has the specifiers of statements that name nothing but types. */
-function specifiersIn(tokens: readonly SourceToken[]): Record<'values' | 'types', Set<string>> {
+function specifiersIn(tokens: Iterable<SourceToken>): Record<'values' | 'types', Set<string>> {
   const found = { values: new Set<string>(), types: new Set<string>() };
-  let start = 0;
-  for (const [at, { type, value }] of tokens.entries()) {
-    if (type === tokTypes._import || type === tokTypes._export) start = at + 1;
-    if (type !== tokTypes.string) continue;
-    const before = tokens[at - 1]?.text;
-    if (before === 'from') found[namesOnlyTypes(tokens.slice(start, at - 1)) ? 'types' : 'values'].add(String(value));
-    else if (before === 'import' || (before === '(' && tokens[at - 2]?.text === 'require'))
-      found.values.add(String(value));
-    start = at;
+  // A bundle has a million tokens, so only the texts since the last `import`, `export` or string are kept.
+  let clause: string[] = [];
+  let [before, beforeThat] = ['', ''];
+  for (const { type, text, value } of tokens) {
+    if (type === tokTypes.string) {
+      if (before === 'from') found[namesOnlyTypes(clause.slice(0, -1)) ? 'types' : 'values'].add(String(value));
+      else if (before === 'import' || (before === '(' && beforeThat === 'require')) found.values.add(String(value));
+      clause = [];
+    }
+    if (type === tokTypes._import || type === tokTypes._export) clause = [];
+    else clause.push(text);
+    [before, beforeThat] = [text, before];
   }
   return found;
 }
 
 /** For `type { A }` and `{ type A, type B }`. */
-function namesOnlyTypes(clause: readonly SourceToken[]): boolean {
-  const text = clause.map((token) => token.text).join(' ');
-  return /^type [^,]|^\{ (?:type [^,]+ , )*type [^,]+ (?:, )?\}$/.test(text);
+function namesOnlyTypes(clause: readonly string[]): boolean {
+  return /^type [^,]|^\{ (?:type [^,]+ , )*type [^,]+ (?:, )?\}$/.test(clause.join(' '));
 }
 
 /** A loader may add a query that differs each time. */

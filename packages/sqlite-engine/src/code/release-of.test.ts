@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { legacyIdOf } from './legacy-release-id.js';
 import { type CodeOrigin, releaseOf } from './release-of.js';
 
 const releaseWith = (text: string, origin: CodeOrigin, schema = 1) => {
@@ -24,6 +25,11 @@ test.for<[string, CodeOrigin, string, CodeOrigin, boolean, boolean]>([
 test('other migrations make another release of the same code', () => {
   const [one, other] = [1, 2].map((schema) => releaseWith(ADD, { files: 'a' }, schema));
   expect([one!.id === other!.id, one!.code === other!.code]).toEqual([false, true]);
+});
+
+test('the legacy id of a text with thousands of tokens is the one that Flotilla 0.9 computes', () => {
+  const functions = [{ name: 'add', parameters: 1, text: "db.run('a', 1);".repeat(1_024) }];
+  expect(legacyIdOf(1, functions, undefined)).toBe(166921101590088);
 });
 
 test('the words of a function lack its comments, and its legacy id is the one that Flotilla 0.9 computes', () => {

@@ -9,17 +9,21 @@ export interface SourceToken {
   readonly value: unknown;
 }
 
-/**
- * The tokens of a text, without its comments. The tokenizer knows only JavaScript, so it skips the rest of a line that
- * it cannot read, such as a decorator.
- */
+/** All tokens of a short text. Those of a whole bundle would take a hundred MiB or more. */
 export function sourceTokensOf(source: string): SourceToken[] {
-  const tokens: SourceToken[] = [];
+  return [...eachSourceToken(source)];
+}
+
+/**
+ * Yields the tokens of a text, without its comments. The tokenizer knows only JavaScript, so it skips the rest of a
+ * line that it cannot read, such as a decorator.
+ */
+export function* eachSourceToken(source: string): Generator<SourceToken, void, undefined> {
   for (let rest = source; rest !== '';) {
     try {
       for (const token of tokenizer(rest, { ecmaVersion: 'latest' })) {
         const { type, start, end, value } = token as typeof token & { readonly value: unknown };
-        tokens.push({ type, value, text: rest.slice(start, end) });
+        yield { type, value, text: rest.slice(start, end) };
       }
       break;
     } catch (error) {
@@ -27,5 +31,4 @@ export function sourceTokensOf(source: string): SourceToken[] {
       rest = lineEnd < 0 ? '' : rest.slice(lineEnd + 1);
     }
   }
-  return tokens;
 }

@@ -116,7 +116,7 @@ const deno = unitTests('deno', {
     'packages/node/src/http/http-drain.test.ts',
     'packages/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
     'packages/quic-transport-ponyfill/test/*.test.ts',
-    'packages/sqlite-engine/src/{connection/recursion-check,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
+    'packages/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
     'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
     ...REPEATED,
   ],

@@ -1,5 +1,6 @@
+import { invariant } from '@flotilla/errors';
 import type { SqlValue } from '../database-api.js';
-import type { NativeDatabase } from './node-sqlite.js';
+import { IN_MEMORY, type NativeDatabase, openNative } from './node-sqlite.js';
 
 /**
  * The functions of sqlite.org/lang_mathfunc.html that IEEE 754 defines to the last bit. Deno's SQLite lacks them. The
@@ -15,14 +16,50 @@ const EXACT_MATH: Readonly<Record<string, (...args: SqlValue[]) => SqlValue>> = 
   pi: () => Math.PI,
 };
 
+/** A name that may be quoted, before a parenthesis or a comment. */
+const CALL = new RegExp(`\\b(${Object.keys(EXACT_MATH).join('|')})["\`\\]]?\\s*(?:\\(|/\\*|--)`, 'gi');
+
 let hasMath: boolean | undefined;
 
 /** Adds them to a SQLite that lacks them. */
 export function addExactMath(database: NativeDatabase): void {
-  hasMath ??= database.prepare("SELECT 1 WHERE sqlite_compileoption_used('ENABLE_MATH_FUNCTIONS')").get() !== undefined;
-  if (hasMath) return;
-  for (const [name, compute] of Object.entries(EXACT_MATH))
-    database.function(name, { deterministic: true, useBigIntArguments: true }, compute);
+  if (!runtimeHasMath()) for (const name of Object.keys(EXACT_MATH)) addFunction(database, name);
+}
+
+/**
+ * Adds each function only when a statement or a script may call it. Deno keeps at least 64 bytes for each function of
+ * each connection, also after that connection was closed.
+ *
+ * @returns A function that adds those of other SQL, such as the schema
+ */
+export function addMathOnDemand(database: NativeDatabase): (sql: string) => void {
+  if (runtimeHasMath()) return () => undefined;
+  const added = new Set<string>();
+  const addFor = (sql: string): void => {
+    for (const [, written = ''] of sql.matchAll(CALL)) {
+      const name = written.toLowerCase();
+      if (!added.has(name)) addFunction(database, name);
+      added.add(name);
+    }
+  };
+  const [prepare, exec] = [database.prepare.bind(database), database.exec.bind(database)];
+  database.prepare = (sql) => (addFor(sql), prepare(sql));
+  database.exec = (sql) => (addFor(sql), exec(sql));
+  return addFor;
+}
+
+function addFunction(database: NativeDatabase, name: string): void {
+  const compute = EXACT_MATH[name];
+  invariant(compute !== undefined, 'only known functions are added');
+  database.function(name, { deterministic: true, useBigIntArguments: true }, compute);
+}
+
+function runtimeHasMath(): boolean {
+  if (hasMath !== undefined) return hasMath;
+  const empty = openNative(IN_MEMORY);
+  hasMath = empty.prepare("SELECT 1 WHERE sqlite_compileoption_used('ENABLE_MATH_FUNCTIONS')").get() !== undefined;
+  empty.close();
+  return hasMath;
 }
 
 const DECIMAL = /^[\t-\r ]*[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?[\t-\r ]*$/i;

@@ -4,7 +4,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { internalError } from '@flotilla/errors/internal';
 import type { StatementKind } from '../sql/statement-kind.js';
-import { type Compiled, PlainConnection } from './plain-connection.js';
+import type { Compiled } from './plain-connection.js';
+import { TenantConnection } from './tenant-connection.js';
 
 const SHARED_KINDS: ReadonlySet<StatementKind> = new Set(['read', 'rows', 'savepoint', 'transaction']);
 /** The functions and tables that tell of the connection, or of its file. */
@@ -14,7 +15,7 @@ const SCHEMA = `SELECT name, sql, type = 'table' AND rootpage = 0 AS isVirtual F
 /** The failure of a shared connection that has met such a statement. */
 export const NEEDS_OWN_CONNECTION: FlotillaError = internalError('the call needs a connection of its own');
 
-export class SharedConnection extends PlainConnection {
+export class SharedConnection extends TenantConnection {
   override compile(sql: string): Compiled {
     if (this.knownKindOf(sql) !== undefined) return super.compile(sql);
     const compiled = OF_CONNECTION.test(sql) ? undefined : super.compile(sql);

@@ -3,9 +3,8 @@ import { invariant } from '@flotilla/errors';
 import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal';
 import type { DiskFile } from '@flotilla/storage/internal';
 import { PAGE_BYTES } from '@flotilla/tenants/internal';
-import { addExactMath } from '../connection/exact-math.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
-import { PlainConnection } from '../connection/plain-connection.js';
+import { TenantConnection } from '../connection/tenant-connection.js';
 import { type Committed, committedSince, type WalPosition } from './wal-frames.js';
 
 /**
@@ -28,7 +27,7 @@ export type IfLocked = 'wait' | 'fail' | 'copy';
  * it gets a hard link, which is then removed. `checkGuard` tests that at each start.
  */
 export class ScratchConnection implements Disposable {
-  readonly connection: PlainConnection;
+  readonly connection: TenantConnection;
   readonly #wal: DiskFile;
   #walEnd: WalPosition | undefined;
   #pagesMax: number;
@@ -42,22 +41,21 @@ export class ScratchConnection implements Disposable {
   constructor(source: string | Uint8Array | undefined, link: string, pagesMax: number, ifLocked: IfLocked = 'wait') {
     this.#pagesMax = pagesMax;
     const path = typeof source === 'string' ? source : undefined;
-    let connection: PlainConnection | undefined;
+    let connection: TenantConnection | undefined;
     try {
       if (path !== undefined && ifLocked === 'copy')
         onDisk('copy', path, () => copyFileSync(path, link, constants.COPYFILE_FICLONE));
       else if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
       else if (source !== undefined) onDisk('write', link, () => writeFileSync(link, source, { mode: 0o600 }));
-      connection = this.connection = new PlainConnection(
+      connection = this.connection = new TenantConnection(
         path ?? link,
         onDisk('open', link, () => openWithNumberedParameters(link)),
       );
-      connection.checksRecursion = true;
       if (ifLocked === 'wait') connection.ownScript(WAIT);
       // Setting the limit reads the file, which opens the WAL.
       connection.ownScript(`${SETUP}; ${source === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
-      // It may read the file, which must be locked first.
-      addExactMath(connection.native);
+      // It reads the file, which must be locked first.
+      connection.readSchema();
       const wal = openToRead(`${link}-wal`);
       if (wal === undefined) throw connection.damage('it is not in WAL mode');
       this.#wal = wal;
@@ -97,7 +95,7 @@ export class ScratchConnection implements Disposable {
 }
 
 /** See `committedSince`. Node 22.16 has such a version. */
-function omitsChecksums(connection: PlainConnection): boolean {
+function omitsChecksums(connection: TenantConnection): boolean {
   const [row] = connection.own<{ version: string }>('SELECT sqlite_version() AS version');
   const [, minor = 0, patch = 0] = row?.version.split('.').map(Number) ?? [];
   return minor < 50 || (minor === 50 && patch < 2);

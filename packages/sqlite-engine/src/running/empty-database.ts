@@ -1,9 +1,8 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type MigrationChoice, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
-import { addExactMath } from '../connection/exact-math.js';
 import { IN_MEMORY } from '../connection/node-sqlite.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
-import { PlainConnection } from '../connection/plain-connection.js';
+import { TenantConnection } from '../connection/tenant-connection.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
 /** A new database in memory. @throws {FlotillaError} InvalidConfig */
@@ -11,13 +10,12 @@ export function migratedInMemory(
   migrations: TenantMigrations,
   key: string | undefined,
   choice?: MigrationChoice,
-): PlainConnection {
-  const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
-  connection.checksRecursion = true;
+): TenantConnection {
+  const connection = new TenantConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
   try {
-    addExactMath(connection.native);
     connection.ownScript('PRAGMA foreign_keys = ON');
     migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key), choice);
+    connection.readSchema();
     return connection;
   } catch (error) {
     connection.close();

@@ -14,9 +14,9 @@ import {
   PAGE_BYTES,
   type VacuumSpec,
 } from '@flotilla/tenants/internal';
-import { addExactMath } from '../connection/exact-math.js';
 import { isDamage, openNative, resultCodeOf } from '../connection/node-sqlite.js';
-import { PlainConnection } from '../connection/plain-connection.js';
+import type { PlainConnection } from '../connection/plain-connection.js';
+import { TenantConnection } from '../connection/tenant-connection.js';
 import { rebuildFile, type SourceChecks } from '../files/rebuild-file.js';
 import { checksumsOf } from './open-tenant.js';
 import { aboveLimit, SQLITE_FULL } from './size-limit.js';
@@ -104,12 +104,12 @@ function migrate(connection: PlainConnection, migrations: TenantMigrations, spec
 }
 
 function prepareUpload(path: string, prepare: (connection: PlainConnection) => void): void {
-  const connection = new PlainConnection('the file', openNative(path));
+  const connection = new TenantConnection('the file', openNative(path));
   try {
-    addExactMath(connection.native);
     connection.ownScript(
       'PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE; PRAGMA ignore_check_constraints = ON',
     );
+    connection.readSchema();
     const finding = connection.own<{ quick_check: string }>('PRAGMA quick_check(1)')[0]?.quick_check;
     if (finding !== 'ok') throw unusable(`it is damaged: ${finding}`);
     prepare(connection);

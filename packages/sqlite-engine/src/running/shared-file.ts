@@ -21,7 +21,6 @@ import {
   type RunSpec,
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
-import { addExactMath } from '../connection/exact-math.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { schemaPagesOf } from '../files/schema-pages.js';
@@ -44,8 +43,6 @@ const AT = {
   validFor: 92,
 };
 const [ROLLBACK_JOURNAL, UTF_8] = [0x0101, 1];
-/** Only the garbage collector frees the statements of earlier schemas, so the connection is replaced after so many. */
-const SCHEMAS_MAX = 1_000;
 const NO_REMAINS: ReadonlyMap<number, number> = new Map();
 
 type Tenant = Pick<RunSpec, 'key' | 'paths'>;
@@ -66,7 +63,6 @@ export class SharedFile implements Disposable {
   #tenant: Tenant | undefined;
   /** Those from which SQLite has read the schema that it holds. Undefined if it must read the next one anew. */
   #schemaPages: readonly number[] | undefined;
-  #schemas = 0;
   /** The size of the scratch file, and its change counter. */
   #pages = 0;
   #counter = 0;
@@ -87,9 +83,7 @@ export class SharedFile implements Disposable {
         path,
         onDisk('open', path, () => openWithNumberedParameters(path)),
       );
-      connection.checksRecursion = true;
       connection.ownScript(SETUP);
-      addExactMath(connection.native);
     } catch (error) {
       connection?.close();
       this.#file[Symbol.dispose]();
@@ -100,7 +94,8 @@ export class SharedFile implements Disposable {
   }
 
   get isSpent(): boolean {
-    return this.#schemas > SCHEMAS_MAX || this.#pages > SMALL_PAGES_MAX || this.connection.failure !== undefined;
+    const { hasTooManyStatements, failure } = this.connection;
+    return hasTooManyStatements || this.#pages > SMALL_PAGES_MAX || failure !== undefined;
   }
 
   /**
@@ -123,7 +118,6 @@ export class SharedFile implements Disposable {
     this.parsesInRow = isSameSchema ? 0 : this.parsesInRow + 1;
     if (!isSameSchema) {
       connection.setWritableSchema(false);
-      this.#schemas++;
       if (!connection.mayServeSchema()) return false;
     }
     this.#schemaPages = isSameSchema ? earlierPages : schemaPagesOf(bytes);

@@ -16,7 +16,7 @@ const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 
 /** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
-  ['soak.full', 10],
+  ['soak.full', 3],
   ['planted-bugs/dist', 8],
   ['crash-points/dist', 3],
   ['simulate/dist', 2],

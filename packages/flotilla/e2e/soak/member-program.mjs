@@ -1,17 +1,19 @@
-// A member with keys, a typed machine and a database. For each line of its input, it collects garbage and prints the
-// size of its heap.
+// A member with keys, a typed machine and a database. For each line of its input, it collects garbage and prints its
+// live memory.
+import { createRequire } from 'node:module';
 import os from 'node:os';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { defineMachine, replicate } from '../../../../dist/index.js';
 import { defineDatabase } from '../../../../dist/sqlite.js';
+import { liveMemory } from './live-memory.mjs';
 import * as shop from './shop.mjs';
 
-// With more memory, a member would keep all tenants of the test open, and never close one.
+// The memory of the open tenants follows from this figure.
 os.totalmem = () => 2 ** 30;
 
-const { hasThreads, ...options } = JSON.parse(process.argv[2]);
+const { hasThreads, addon, ...options } = JSON.parse(process.argv[2]);
+const { mallocBytes } = createRequire(import.meta.url)(addon);
 const counter = defineMachine({
   initial: () => ({ count: 0 }),
   commands: { add: (state) => ++state.count },
@@ -22,7 +24,6 @@ await replicate({ ...options, machines: { counter, shop: defineDatabase({ ...sho
 console.log('ready');
 
 for await (const _ of createInterface({ input: process.stdin })) {
-  // Native objects are freed some time after the collection that has found them.
-  for (let round = 0; round < 3; round++) await sleep(50, globalThis.gc());
-  console.log(`heap ${process.memoryUsage().heapUsed}`);
+  const memory = await liveMemory();
+  console.log(`live ${JSON.stringify({ ...memory, native: mallocBytes() })}`);
 }

@@ -1,16 +1,22 @@
 import { expect, test } from 'vitest';
 import { connect, type FlotillaClient } from '../../src/index.js';
-import { growthOf, measuredMembers, type Shop, type Usage } from './measured-members.js';
+import { cannotMeasure, growthOf, measuredMembers, type Shop, type Usage } from './measured-members.js';
 
-/** Resident memory still rises during about the first 20 rounds. */
-const ROUNDS = 60;
-/** Each visit is a connection of its own. 60 rounds of 25 visits with 1,000 calls are 1.5 million calls. */
-const VISITS = { perRound: 25, atOnce: 5, calls: 1_000, callsAtOnce: 64 };
-/** Most calls go to a few tenants. One in 40 goes to the many, which are more than a member keeps open. */
-const TENANTS = { few: 8, many: 600 };
+const ROUNDS = 8;
+/** Each visit is a connection of its own. 8 rounds of 5 visits with 1,000 calls are 40,000 calls. */
+const VISITS = { perRound: 5, calls: 1_000, callsAtOnce: 64 };
+/**
+ * Most calls go to a few tenants. One in 40 goes to the many, which use the shared connection. The large ones need
+ * connections of their own, and are more than a member keeps open.
+ */
+const TENANTS = { few: 8, many: 100, large: 70 };
 const PATIENT = { timeoutMs: 120_000 };
-/** What a member may gain from the second quarter of the run to the last, with 375,000 calls between them. */
-const GROWTH_MAX: Usage = { heap: 1_500_000, resident: 12_000_000, threads: 1, descriptors: 4 };
+/** What a member may gain from the second quarter of the run to the last, with two rounds or more between them. */
+const GROWTH_MAX: Usage = { heap: 500_000, handles: 8_000, native: 4_000_000, threads: 1, descriptors: 4 };
+/** The three threads that sync the files of a checkpoint start on demand, and end when they are idle. */
+const SYNC_THREADS: Usage = { heap: 0, handles: 0, native: 8_000_000, threads: 3, descriptors: 20 };
+/** The manual gives the open tenants of a member with 1 GiB this many bytes. */
+const OPEN_TENANTS_BYTES = 96 * 2 ** 20;
 
 interface Counter {
   initial(): { count: number };
@@ -63,22 +69,33 @@ async function inParallel(count: number, atOnce: number, work: (at: number) => P
   await Promise.all(Array.from({ length: atOnce }, lane));
 }
 
-test.skipIf(process.platform !== 'linux').for(['node', 'deno'] as const)(
-  'on %s, heap, resident memory, threads and descriptors level off during 1.5 million calls',
-  { timeout: 3_600_000 },
+test.skipIf(cannotMeasure).for(['node', 'deno'] as const)(
+  'on %s, live memory, threads and descriptors level off, and open tenants stay within their memory',
+  { timeout: 1_200_000 },
   async (runtime) => {
     const { seeds, measure } = await measuredMembers(runtime, [true, false]);
+    await using client = await connect(seeds, { connectTimeoutMs: PATIENT.timeoutMs });
+    const large = (n: number) => client.machine<Shop>('shop').of(`large${n % TENANTS.large}`, PATIENT);
+    await inParallel(TENANTS.large, 4, (n) => large(n).grow());
+    const atStart = await measure();
     const rounds: Usage[][] = [];
     for (let round = 0; round < ROUNDS; round++) {
-      await inParallel(VISITS.perRound, VISITS.atOnce, (at) => visit(seeds, round * VISITS.perRound + at));
+      await inParallel(VISITS.perRound, VISITS.perRound, (at) => visit(seeds, round * VISITS.perRound + at));
+      await inParallel(4 * TENANTS.large, 4, (n) => (n % 3 === 0 ? large(n).sell(n) : large(n).items()));
+      await inParallel(TENANTS.large, 4, (n) => large(n).report());
       rounds.push(await measure());
       console.log(`${runtime}, round ${round}: ${JSON.stringify(rounds[round])}`);
     }
-    for (const member of seeds.keys()) {
+    for (const [member, { native }] of atStart.entries()) {
       const samples = rounds.map((round) => round[member]!);
       const [early, late] = [samples.slice(ROUNDS / 4, ROUNDS / 2), samples.slice(-ROUNDS / 4)];
-      for (const name of Object.keys(GROWTH_MAX) as (keyof Usage)[])
-        expect.soft(growthOf(early, late, name), `${name} of member ${member}`).toBeLessThanOrEqual(GROWTH_MAX[name]);
+      const hasBegunSyncing = growthOf(early, late, 'threads') >= SYNC_THREADS.threads;
+      for (const name of Object.keys(GROWTH_MAX) as (keyof Usage)[]) {
+        const growth = growthOf(early, late, name) - (hasBegunSyncing ? SYNC_THREADS[name] : 0);
+        expect.soft(growth, `${name} of member ${member}`).toBeLessThanOrEqual(GROWTH_MAX[name]);
+      }
+      const peak = Math.max(...samples.map((usage) => usage.native));
+      expect.soft(peak - native, `open tenants of member ${member}`).toBeLessThanOrEqual(OPEN_TENANTS_BYTES);
     }
   },
 );

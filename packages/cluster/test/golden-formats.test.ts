@@ -394,6 +394,8 @@ test('the values of the catalog are written and read as in earlier releases', as
   await catalog.saveMembership(record);
   await catalog.saveStandalone(standalone);
   await catalog.saveRoster(roster);
+  const leftGroups = [{ group: 7, founders: [1], successors: [2, 3] }];
+  await catalog.saveLeftGroups(leftGroups);
   expect(Object.fromEntries([...values].map(([key, value]) => [key, toHex(value)]))).toEqual({
     incarnation: '0123456789abcdef',
     'host-epoch': '07',
@@ -407,6 +409,7 @@ test('the values of the catalog are written and read as in earlier releases', as
     metadata: toHex(encodeMetadataState(EMPTY_METADATA)),
     'standalone-member': '01020163020123456789abcdef',
     roster: '010201020105010301610101',
+    'left-groups': '0101070101020203',
   });
-  expect(await catalog.load()).toEqual({ ...record, incarnation, hostEpoch: 7, standalone, roster });
+  expect(await catalog.load()).toEqual({ ...record, incarnation, hostEpoch: 7, standalone, roster, leftGroups });
 });

@@ -176,6 +176,100 @@ test('a removal may be repeated after setMembers has dropped the node', async ()
   await expect(fleet.change({ remove: 3 })).resolves.toMatchObject({ confState: { voters: [1, 2] } });
 });
 
+/** Founders 2 and 3 are replaced by 4 and 5, and delete their replicas. */
+async function withoutTwoFounders(missesRemoval: boolean): Promise<Fleet> {
+  const fleet = await Fleet.of(1, 2, 3);
+  for (const id of [4, 5]) await fleet.join(id);
+  await fleet.settle((await fleet.awaitLeader(1)).node.transferLeadership(1, 1));
+  await fleet.change({ addVoter: 4 }, { addVoter: 5 });
+  if (missesRemoval) for (const id of [2, 3]) await fleet.node(id).stop();
+  await fleet.change({ remove: 2 }, { remove: 3 });
+  if (missesRemoval) for (const id of [2, 3]) await fleet.start(id, ALL);
+  await fleet.virtual.advance(500);
+  for (const id of [2, 3]) await fleet.settle(fleet.at(id).removeGroup(1));
+  await fleet.virtual.advance(500);
+  return fleet;
+}
+
+test.for([false, true])(
+  'founders that have left a group do not found it again while its members are down (missed the removal: %s)',
+  async (missesRemoval) => {
+    const fleet = await withoutTwoFounders(missesRemoval);
+    await fleet.stopAll();
+    for (const id of [2, 3, 1]) await fleet.found(id, [1, 2, 3]);
+    await fleet.start(4, ALL);
+    expect([fleet.at(2).groupIds(), fleet.at(3).groupIds(), await fleet.count(1)]).toEqual([[], [], 1]);
+  },
+);
+
+test('a founder that has left a group founds it again once the group has ended everywhere', async () => {
+  const fleet = await withoutTwoFounders(false);
+  for (const id of [1, 4, 5]) await fleet.settle(fleet.at(id).removeGroup(1));
+  for (const id of [1, 2, 3]) await fleet.settle(fleet.at(id).addGroup(1, [1, 2, 3]));
+  await fleet.propose(2);
+  expect(await fleet.count(3)).toBe(1);
+});
+
+test('a group that was deleted on all its members is founded again by nodes that start in turn', async () => {
+  const fleet = await Fleet.of(1, 2, 3);
+  for (const id of [1, 2, 3]) await fleet.settle(fleet.at(id).removeGroup(1));
+  await fleet.stopAll();
+  for (const id of [1, 2]) await fleet.found(id, [1, 2, 3]);
+  expect(await fleet.count(1)).toBe(0);
+});
+
+test.for(['before', 'after'])(
+  'the only founder returns with an empty folder, and calls addGroup %s it is added again',
+  async (order) => {
+    const fleet = await grownToThree();
+    await fleet.node(1).stop();
+    await fleet.change({ remove: 1 });
+    if (order === 'after') await fleet.change({ addLearner: 1 });
+    const node = await fleet.start(1, ALL, { folder: 'empty' });
+    await fleet.settle(node.addGroup(1, [1]));
+    await fleet.settle(node.joinGroup(1));
+    await fleet.change({ addLearner: 1 });
+    expect(await fleet.count(1)).toBe(2);
+  },
+);
+
+test('a founder that has left and joined again adds another founder back', async () => {
+  const fleet = await Fleet.of(1, 2, 3);
+  await fleet.settle((await fleet.awaitLeader(1)).node.transferLeadership(1, 1));
+  await fleet.change({ remove: 3 });
+  await fleet.virtual.advance(500);
+  await fleet.settle(fleet.at(3).removeGroup(1));
+  await fleet.settle(fleet.at(3).joinGroup(1));
+  await fleet.change({ addVoter: 3 });
+  await fleet.node(3).stop();
+  await fleet.start(3, ALL);
+  await fleet.count(3);
+  await fleet.settle(fleet.at(1).transferLeadership(1, 3));
+  await fleet.change({ remove: 1 });
+  await fleet.change({ addVoter: 1 });
+  expect(console.warn).not.toHaveBeenCalled();
+});
+
+test('a group without a quorum does not keep a node from returning to other groups with an empty folder', async () => {
+  const fleet = await Fleet.of(1, 2, 3);
+  await fleet.start(4, ALL);
+  for (const id of [1, 4]) await fleet.settle(fleet.at(id).addGroup(2, [1, 4]));
+  await fleet.settle((await fleet.awaitLeader(2)).node.transferLeadership(2, 1));
+  await fleet.node(4).stop();
+  await fleet.settle(
+    fleet
+      .at(1)
+      .propose(2, utf8Encode('x'), { timeoutMs: 100 })
+      .catch(() => undefined),
+  );
+  for (const id of [1, 3]) await fleet.node(id).stop();
+  await fleet.start(1, ALL);
+  await fleet.change({ remove: 3 });
+  await fleet.join(3, 'empty');
+  await fleet.change({ addVoter: 3 });
+  expect([await fleet.count(3), fleet.failures.size]).toEqual([1, 0]);
+});
+
 test('the only voter may stop as soon as changeMembers has replaced it', async () => {
   const fleet = await Fleet.of(1);
   await fleet.join(2);

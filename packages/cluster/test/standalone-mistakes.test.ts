@@ -183,12 +183,11 @@ describe.for([
     expect(group.nodes.failures.size).toBe(0);
   });
 
-  test('a removal that would cost the majority is refused, and so is that of an unknown member', async () => {
+  test('a removal that would cost the majority is refused', async () => {
     const group = await usedGroup([1, 2, 3]);
     for (const id of [1, 2]) await group.start(id, [1, 2, 3]);
     const leader = Number((await group.nodes.awaitLeader(1)).name);
     await expect(group.remove(leader, 3 - leader)).rejects.toMatchObject({ code: 'UnsafeMembershipChange' });
-    await expect(group.remove(leader, 9)).rejects.toMatchObject({ code: 'InvalidArgument' });
     await group.remove(leader, 3);
     await group.propose(leader);
   });

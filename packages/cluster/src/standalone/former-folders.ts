@@ -12,20 +12,14 @@ export class FormerFolders {
   readonly #parts: NodeParts;
   readonly #folders: MemberFolders;
   readonly #replicas: ReplicaList;
-  /** The end of each replica's log when it was opened. Until that is applied, its members may be former ones. */
-  readonly #replayEnds = new WeakMap<Group, number>();
+  /** For each absent node, a group that had it as a member. That spares a search at each change of members. */
+  readonly #lastGroups = new Map<number, number>();
 
   constructor(parts: NodeParts, folders: MemberFolders, replicas: ReplicaList) {
     this.#parts = parts;
     this.#folders = folders;
     this.#replicas = replicas;
-    const opened = (group: number): void => {
-      const replica = parts.groups.set.get(group);
-      if (replica !== undefined) this.#replayEnds.set(replica, replica.raw.lastIndex);
-    };
     parts.groups.observe({
-      groupAdded: opened,
-      groupReopened: opened,
       confChangeApplied: ({ before, after }) => {
         // Outside of the loop's turn, in which the change does not count as applied yet.
         if (idsIn(after).length < idsIn(before).length) void Promise.resolve().then(() => this.forget());
@@ -45,22 +39,21 @@ export class FormerFolders {
     if (stopping.aborted) return;
     const absent = [...this.#folders.known.keys()].filter((node) => node !== groups.nodeId && !links.isConnected(node));
     const former = absent.filter((node) => !this.#isMember(node));
-    if (former.length > 0 && this.#replicas.all.every(({ group }) => this.#hasReplayed(group)))
+    if (former.length > 0 && this.#replicas.all.every(({ group }) => groups.set.get(group)?.isReplaying === false))
       watchSave(this.#folders.forget(former));
   }
 
   #isMember(node: number): boolean {
-    for (const { confState, nodeId } of this.#parts.groups.set.all()) {
-      const members = idsIn(confState);
+    const { set } = this.#parts.groups;
+    const hasNode = (replica: Group | undefined): boolean => {
+      const members = replica === undefined ? [] : idsIn(replica.confState);
       // A replica that was removed from its group no longer follows the members.
-      if (members.includes(node) && members.includes(nodeId)) return true;
-    }
-    return false;
-  }
-
-  #hasReplayed(group: number): boolean {
-    const replica = this.#parts.groups.set.get(group);
-    if (replica === undefined) return false;
-    return replica.appliedIndex >= Math.min(this.#replayEnds.get(replica) ?? Infinity, replica.raw.lastIndex);
+      return members.includes(node) && members.includes(this.#parts.groups.nodeId);
+    };
+    if (hasNode(set.get(this.#lastGroups.get(node) ?? -1))) return true;
+    const last = [...set.all()].findLast(hasNode);
+    if (last === undefined) this.#lastGroups.delete(node);
+    else this.#lastGroups.set(node, last.id);
+    return last !== undefined;
   }
 }

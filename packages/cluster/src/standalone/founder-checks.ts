@@ -2,8 +2,9 @@ import { FlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { refuseOption } from '../host/options/option-checks.js';
 import { CONFIRM_MS, editedList, PROBE_PAUSE_MS, secondGroup } from './group-admission.js';
+import type { LeftGroups } from './left-groups.js';
 import { idsIn } from './member-change.js';
-import type { PeerReplica, PeerReplicas } from './peer-replicas.js';
+import type { PeerReplica, PeerReplicas, ReplicaSummary } from './peer-replicas.js';
 import type { ReplicaList } from './replica-list.js';
 import type { NodeParts } from './standalone-node.js';
 
@@ -11,35 +12,75 @@ const HOW_TO_GROW = 'call joinGroup on each new node, and changeMembers on the l
 /** A node whose messages are ignored is asked again after this long, since it may have been corrected (ms). */
 const ASK_AGAIN_MS = 1_000;
 
+/** What `addGroup` does: it founds the group, opens an empty replica of a group that exists, or does nothing. */
+export type Opening = 'found' | 'join' | 'skip';
+
+/** The parts of a MultiRaft that the checks read. */
+export interface FounderRecords {
+  readonly members: ReadonlyMap<number, string>;
+  readonly replicas: ReplicaList;
+  readonly leftGroups: LeftGroups;
+}
+
 /**
  * Keeps a MultiRaft from running two groups under one id. That happens if a program edits the list that it gives to
- * `addGroup`: the new nodes found an empty group, and may be a majority of it (thesis, section 4.1).
+ * `addGroup`: the new nodes found an empty group, and may be a majority of it (thesis, section 4.1). It also happens
+ * if founders that have left a group call `addGroup` again.
  */
 export class FounderChecks {
   readonly #parts: NodeParts;
+  readonly #members: ReadonlyMap<number, string>;
   readonly #replicas: ReplicaList;
+  readonly #leftGroups: LeftGroups;
   readonly #peers: PeerReplicas;
   /** When each node whose messages are ignored was last asked (ms). */
   readonly #askedAtMs = new Map<number, number>();
   readonly #reported = new Set<number>();
 
-  constructor(parts: NodeParts, replicas: ReplicaList, peers: PeerReplicas) {
+  constructor(parts: NodeParts, { members, replicas, leftGroups }: FounderRecords, peers: PeerReplicas) {
     this.#parts = parts;
+    this.#members = members;
     this.#replicas = replicas;
+    this.#leftGroups = leftGroups;
     this.#peers = peers;
   }
 
   /** Checks the list of `addGroup`, which is ascending. Rejects with InvalidConfig. */
-  check(group: number, voters: readonly number[]): Promise<void> {
-    return this.#replicas.get(group) === undefined ? this.#checkNew(group, voters) : this.#checkHeld(group, voters);
+  async check(group: number, voters: readonly number[]): Promise<Opening> {
+    if (this.#replicas.get(group) === undefined) return this.#checkNew(group, voters);
+    await this.#checkHeld(group, voters);
+    return 'found';
+  }
+
+  /** Call it before a replica is deleted. It notes whether the group goes on without this node, or ends with it. */
+  async leave(group: number): Promise<void> {
+    const { groups, stopping, watchSave } = this.#parts;
+    const founders = this.#replicas.get(group) && this.#foundersOf(group);
+    const members = this.#membersOf(group);
+    if (founders === undefined || members.length === 0) return;
+    if (!members.includes(groups.nodeId)) return this.#leftGroups.add({ group, founders, successors: members });
+    // This replica may have missed its own removal. The caller does not wait for the answers, which may never come.
+    const ask = async (node: number): Promise<void> => {
+      const theirs = await this.#peers.ask(node, group);
+      if (typeof theirs === 'string' || theirs.members.length === 0 || theirs.members.includes(groups.nodeId)) return;
+      if (!stopping.aborted) await this.#leftGroups.add({ group, founders, successors: theirs.members });
+    };
+    for (const node of members) if (this.#parts.links.isConnected(node)) watchSave(ask(node));
+    return this.#leftGroups.delete(group);
   }
 
   /** Stops a replica that was just founded if another founder has got the group since it listed its replicas. */
   confirm(group: number, voters: readonly number[]): void {
     const { groups, links } = this.#parts;
     const replica = groups.set.get(group);
-    const connected = voters.filter((node) => links.isConnected(node));
-    for (const node of connected) this.#refuseOtherGroup(node, group, voters).catch((error) => replica?.fail(error));
+    const connected = voters.filter(
+      (node) => links.isConnected(node) && typeof this.#peers.known(node, group) === 'string',
+    );
+    const check = async (node: number): Promise<void> => {
+      const theirs = await this.#peers.ask(node, group);
+      if (typeof theirs !== 'string') this.#checkAgrees(node, theirs, voters);
+    };
+    for (const node of connected) check(node).catch((error) => replica?.fail(error));
   }
 
   /** Whether the replica of a group may take messages from a node. It always hears its own members. */
@@ -58,29 +99,53 @@ export class FounderChecks {
   /** Whether a peer's replica was founded with a list that names this node, although this node had another list. */
   holdsOtherGroup(theirs: PeerReplica, group: number): boolean {
     if (typeof theirs === 'string') return false;
-    const own = this.#replicas.get(group)?.founders ?? [];
+    const own = this.#foundersOf(group) ?? [];
     return !isSameList(theirs.founders, own) && theirs.founders.includes(this.#parts.groups.nodeId);
   }
 
-  async #checkNew(group: number, voters: readonly number[]): Promise<void> {
-    const others = voters.filter((node) => node !== this.#parts.groups.nodeId);
+  /** A founder that has left and joined again still knows them. */
+  #foundersOf(group: number): readonly number[] | undefined {
+    return this.#replicas.get(group)?.founders ?? this.#leftGroups.get(group)?.founders;
+  }
+
+  async #checkNew(group: number, voters: readonly number[]): Promise<Opening> {
+    const { nodeId } = this.#parts.groups;
+    const others = [...this.#members.keys()].filter((node) => node !== nodeId);
+    const left = this.#leftGroups.get(group);
+    const successors = left !== undefined && isSameList(left.founders, voters) ? left.successors : undefined;
     await Promise.all(others.map((node) => this.#peers.firstList(node)));
-    const suspects = others.filter((node) => this.#contradicts(this.#peers.known(node, group), voters));
-    await Promise.all(suspects.map((node) => this.#refuseOtherGroup(node, group, voters)));
+    const isAsFounded = (theirs: ReplicaSummary): boolean =>
+      isSameList(theirs.founders, voters) && (theirs.members.length === 0 || isSameList(theirs.members, voters));
+    // Only what speaks against founding is asked again.
+    const doubtful = others.filter((node) => {
+      const theirs = this.#peers.known(node, group);
+      return successors?.includes(node) === true || (typeof theirs !== 'string' && !isAsFounded(theirs));
+    });
+    const answers = await Promise.all(
+      doubtful.map(async (node) => [node, await this.#peers.ask(node, group)] as const),
+    );
+    let opening: Opening = 'found';
+    for (const [node, theirs] of answers) {
+      const isSuccessor = successors?.includes(node) === true;
+      if (theirs === 'unknown' && isSuccessor) return 'skip';
+      if (typeof theirs === 'string') continue;
+      const hasOtherFounders = theirs.founders.length > 0 && !isSameList(theirs.founders, voters);
+      if (voters.includes(node) && (hasOtherFounders || successors === undefined))
+        this.#checkAgrees(node, theirs, voters);
+      if (hasOtherFounders) continue;
+      // The group goes on without this node, or may do so.
+      if (theirs.members.length === 0 ? isSuccessor : !theirs.members.includes(nodeId)) return 'skip';
+      if (theirs.members.length > 0 && !isAsFounded(theirs)) opening = 'join';
+    }
+    return opening;
   }
 
-  async #refuseOtherGroup(node: number, group: number, voters: readonly number[]): Promise<void> {
-    const theirs = await this.#peers.ask(node, group);
-    if (typeof theirs === 'string' || !this.#contradicts(theirs, voters)) return;
-    const reason = secondGroup(node, theirs.founders.length > 0 ? theirs.founders : undefined);
+  /** @throws InvalidConfig if a listed founder's own replica shows that the group was not founded by `voters` */
+  #checkAgrees(node: number, { group, founders, members }: ReplicaSummary, voters: readonly number[]): void {
+    const isMember = members.length === 0 || members.includes(this.#parts.groups.nodeId);
+    if (founders.length > 0 ? isSameList(founders, voters) : isMember) return;
+    const reason = secondGroup(node, founders.length > 0 ? founders : undefined);
     refuseOption('voters', `group ${group}: ${reason}. To add this node to that group, ${HOW_TO_GROW}`);
-  }
-
-  /** Whether a listed founder's own replica shows that the group was not founded by `voters`. */
-  #contradicts(theirs: PeerReplica, voters: readonly number[]): boolean {
-    if (typeof theirs === 'string') return false;
-    if (theirs.founders.length > 0) return !isSameList(theirs.founders, voters);
-    return theirs.members.length > 0 && !theirs.members.includes(this.#parts.groups.nodeId);
   }
 
   async #checkHeld(group: number, voters: readonly number[]): Promise<void> {
@@ -94,7 +159,7 @@ export class FounderChecks {
       const replica = groups.set.get(group);
       // A replica that has stopped reports its own error.
       if (replica?.state !== 'running') return;
-      const isReplaying = replica.appliedIndex < replica.raw.commit;
+      const { isReplaying } = replica;
       if (!isReplaying) {
         const others = voters.filter((node) => links.isConnected(node));
         const answers = await Promise.all(others.map((node) => this.#peers.ask(node, group)));

@@ -70,11 +70,12 @@ export class MemberFolders {
 
 function replaced(member: number, witness: number, isSingleGroup: boolean): FlotillaError<'UnknownIncarnation'> {
   const advice = isSingleGroup
-    ? ` with join: true, and call replaceMember(${member}, newId, address) on a member`
-    : `. Then call joinGroup on it for each group, and changeMembers with { addVoter: newId } and { remove: ${member} } on that group's leader`;
+    ? ` and join: true, and call replaceMember(${member}, newId, address) on a member`
+    : `. Then call joinGroup on it for each group, and changeMembers with { addVoter: newId } and { remove: ${member} } on that group's leader. ` +
+      `If member ${member} was removed from all groups already, call removeGroup on member ${witness} for the groups that ${witness} has left`;
   return unknownIncarnation(
     member,
     `member ${member} has another folder than member ${witness} knows of it. Without its log and its votes it could ` +
-      `lose acknowledged commands, so it takes no part. Start it with its former folder, or under a new id${advice}`,
+      `lose acknowledged commands, so it takes no part. Start it with its former folder, or with an empty folder under a new id${advice}`,
   );
 }

@@ -11,6 +11,7 @@ import { checkedProposal, checkWait, TIMED } from '../host/options/argument-chec
 import { refuseOption } from '../host/options/option-checks.js';
 import { FormerFolders } from './former-folders.js';
 import { FounderChecks } from './founder-checks.js';
+import { LeftGroups } from './left-groups.js';
 import type { ProposeOptions } from './leader-waits.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
 import type { MemberFolders } from './member-folders.js';
@@ -50,6 +51,7 @@ export interface MultiRaftOptions extends StandaloneOptions {
 interface MultiRaftSetup extends NodeSetup {
   readonly replicas: ReplicaList;
   readonly folders: MemberFolders;
+  readonly leftGroups: LeftGroups;
 }
 
 const DEFAULT_CLUSTER_ID = clusterIdFromText('MultiRaft');
@@ -68,8 +70,8 @@ export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
 export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   readonly #options: MultiRaftOptions;
   readonly #members: Map<number, string>;
-  /** The calls of `addGroup` that are being checked, by group. */
-  readonly #checking = new Map<number, Promise<void>>();
+  /** The calls of `addGroup` that are under way, by group. */
+  readonly #adding = new Map<number, Promise<void>>();
   /** These are set by `start`. */
   #peers!: PeerReplicas;
   #founders!: FounderChecks;
@@ -94,7 +96,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const { record: stored, claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
     if (stored.roster?.hasSessions === true)
       refuseOption('storage', 'the folder belongs to a RaftNode with exactlyOnce: true; open it as before');
-    const { replicas, folders } = await claim();
+    const { catalog, replicas, folders } = await claim();
     const specs = replicas.all;
     return {
       isSingleGroup: false,
@@ -110,6 +112,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
       specs,
       replicas,
       folders,
+      leftGroups: new LeftGroups(stored.leftGroups ?? [], (left) => catalog.saveLeftGroups(left)),
       folderId: folders.known.get(this.id),
       guard: {
         connected: (node) => {
@@ -127,7 +130,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const { transports, clusterId = DEFAULT_CLUSTER_ID } = this.#options;
     const prober = { id: this.id, members: this.#members, runtime, transports, stopping, clusterId };
     this.#peers = new PeerReplicas(running, prober, setup.replicas);
-    this.#founders = new FounderChecks(running, setup.replicas, this.#peers);
+    this.#founders = new FounderChecks(running, setup, this.#peers);
     this.#changes = new ReplicaChanges(running, this.#members, this.#peers, this.#founders);
     this.#formerFolders = new FormerFolders(running, setup.folders, setup.replicas);
   }
@@ -140,7 +143,6 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const own = ownAddress(this.id, members);
     if (own !== this.#members.get(this.id)) throw argumentError('members', 'the own address is fixed at start');
     const running = this.runningParts();
-    for (const id of this.#members.keys()) this.#changes.formerMembers.add(id);
     this.#members.clear();
     for (const [id, address] of members) this.#members.set(id, address);
     running.linkMembers();
@@ -148,7 +150,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
 
   /**
    * Founds a group on this node. Call it on each of the first `voters` with the same list. If the group is held, it
-   * only checks the list, so a program may call it at every start. To add a member, use `changeMembers`.
+   * only checks the list, so a program may call it at every start. To add a member, use `changeMembers`. If the
+   * group has gone on without this node, it does nothing.
    *
    * Rejects with InvalidArgument for bad ids or a list without this node; with InvalidConfig if the group exists with
    * other founders, here or on a listed node; with UnknownIncarnation if this node has lost its folder; and with
@@ -161,14 +164,16 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     if (!voters.includes(this.id)) throw argumentError('voters', `must include this node, ${this.id}`);
     const founders = [...new Set(voters)].sort((a, b) => a - b);
     this.#partsToAddTo();
-    const checking = this.#founders.check(group, founders);
-    this.#checking.set(group, checking);
-    try {
-      await checking;
-    } finally {
-      if (this.#checking.get(group) === checking) this.#checking.delete(group);
-    }
+    const adding = this.#add(group, founders);
+    this.#adding.set(group, adding);
+    await adding.finally(() => this.#adding.get(group) === adding && this.#adding.delete(group));
+  }
+
+  async #add(group: number, founders: readonly number[]): Promise<void> {
+    const opening = await this.#founders.check(group, founders);
     const { groups, setup } = this.#partsToAddTo();
+    if (opening === 'skip') return;
+    if (opening === 'join') return this.joinGroup(group);
     await setup.replicas.add(group, founders, () => {
       groups.addGroup(group, founders);
       this.#founders.confirm(group, founders);
@@ -201,13 +206,11 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    */
   async removeGroup(group: number): Promise<void> {
     // An earlier call of `addGroup` takes effect first.
-    if (this.#checking.has(group)) await Promise.allSettled([this.#checking.get(group)]);
+    if (this.#adding.has(group)) await Promise.allSettled([this.#adding.get(group)]);
     const { groups, setup } = this.runningParts();
-    await setup.replicas.remove(
-      group,
-      () => groups.removeGroup(group),
-      () => groups.prepareRemoval(group),
-    );
+    const noted = this.#founders.leave(group);
+    const prepare = (): Promise<void> => noted.then(() => groups.prepareRemoval(group));
+    await Promise.all([noted, setup.replicas.remove(group, () => groups.removeGroup(group), prepare)]);
   }
 
   /**
@@ -215,7 +218,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    * effect together. A majority of the new voters must be connected and hold the group, so call `joinGroup` first. Once
    * it has resolved, the replica of a removed voter may be deleted.
    *
-   * Rejects with NotLeader, InvalidArgument for an unknown node, UnsafeMembershipChange, ConfChangeInProgress or
+   * Rejects with NotLeader, InvalidArgument for an unknown voter, UnsafeMembershipChange, ConfChangeInProgress or
    * ConfChangeInvalid (all definite), or as `propose`.
    */
   async changeMembers(

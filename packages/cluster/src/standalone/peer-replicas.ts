@@ -1,5 +1,6 @@
 import { list, optional, struct, varint } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
+import type { Group } from '../host/group/group.js';
 import { RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { idsIn } from './member-change.js';
 import { probeMember, type Prober, ROSTER_TIMEOUT_MS } from './member-probe.js';
@@ -11,7 +12,7 @@ export interface ReplicaSummary {
   readonly group: number;
   /** Empty if the node has joined the group. */
   readonly founders: readonly number[];
-  /** Voters and learners, as of the applied index. */
+  /** Voters and learners. Empty while the replica cannot tell: see `settledMembers`. */
   readonly members: readonly number[];
 }
 
@@ -23,6 +24,15 @@ export const LIST_REPLICAS: RequestKind<number | undefined, readonly ReplicaSumm
   question: optional(varint),
   answer: list(struct<ReplicaSummary>({ group: varint, founders: list(varint), members: list(varint) })),
 };
+
+/**
+ * A replica that replays its log, or that catches up after it has joined, passes through former lists of members. A
+ * change of members is applied only once its commit index is stored, so a replay ends with the latest list.
+ */
+function settledMembers(replica: Group, founders: readonly number[]): readonly number[] {
+  const members = idsIn(replica.confState);
+  return replica.isReplaying || (founders.length === 0 && !members.includes(replica.nodeId)) ? [] : members;
+}
 
 /** `unknown`: the node has not answered, or runs an earlier release. */
 export type PeerReplica = ReplicaSummary | 'none' | 'unknown';
@@ -49,8 +59,8 @@ export class PeerReplicas {
     this.#prober = prober;
     parts.requests.handle(LIST_REPLICAS, async (wanted) =>
       (wanted === undefined ? replicas.all : [replicas.get(wanted) ?? []].flat()).map(({ group, founders = [] }) => {
-        const confState = parts.groups.set.get(group)?.confState;
-        return { group, founders, members: confState === undefined ? [] : idsIn(confState) };
+        const replica = parts.groups.set.get(group);
+        return { group, founders, members: replica === undefined ? [] : settledMembers(replica, founders) };
       }),
     );
   }

@@ -26,8 +26,6 @@ export class ReplicaChanges {
   readonly #members: ReadonlyMap<number, string>;
   readonly #peers: PeerReplicas;
   readonly #founders: FounderChecks;
-  /** Nodes that were listed before a call of `setMembers`. A removal of such a node may be repeated. */
-  readonly formerMembers: Set<number> = new Set();
 
   constructor(parts: NodeParts, members: ReadonlyMap<number, string>, peers: PeerReplicas, founders: FounderChecks) {
     this.#parts = parts;
@@ -52,16 +50,13 @@ export class ReplicaChanges {
     return changed;
   }
 
+  /** The removal of an unknown node changes nothing, and may be the repeat of an earlier one. */
   #checkIds(replica: Group, { changes }: ConfChangeV2): void {
-    const own = idsIn(replica.confState);
     for (const { type, nodeId } of changes) {
-      if (this.#members.has(nodeId) || replica.confState.voters.includes(nodeId)) continue;
+      if (type !== ConfChangeType.AddNode || this.#members.has(nodeId) || replica.confState.voters.includes(nodeId))
+        continue;
       const listed = `node ${nodeId} is not among the members ${[...this.#members.keys()].join(', ')}`;
-      if (type === ConfChangeType.AddNode)
-        throw argumentError('changes', `${listed}. Check the id, or first give its address to setMembers`);
-      const wasKnown = [...own, ...this.formerMembers, ...(replica.founders ?? [])].includes(nodeId);
-      if (type === ConfChangeType.RemoveNode && !wasKnown)
-        throw argumentError('changes', `${listed}, and group ${replica.id} has the members ${own.join(', ')}`);
+      throw argumentError('changes', `${listed}. Check the id, or first give its address to setMembers`);
     }
   }
 

@@ -43,6 +43,14 @@ export interface StandaloneMember {
   readonly folders: ReadonlyMap<number, string>;
 }
 
+/** A group that a MultiRaft has founded, and that has gone on without it. */
+export interface LeftGroup {
+  readonly group: number;
+  readonly founders: readonly number[];
+  /** The other members, as the replica knew them last. */
+  readonly successors: readonly number[];
+}
+
 /** The values of the catalog that the host reads. */
 export interface HostRecord {
   /** Set once the folder belongs to a member of a managed cluster. */
@@ -52,6 +60,8 @@ export interface HostRecord {
   readonly standalone?: StandaloneMember | undefined;
   /** Only for a RaftNode, since release 0.3.0. */
   readonly roster?: Roster | undefined;
+  /** Only for a MultiRaft, since release 0.11.0. */
+  readonly leftGroups?: readonly LeftGroup[] | undefined;
 }
 
 type CatalogValues = ReadonlyMap<string, Uint8Array>;
@@ -126,6 +136,8 @@ const GROUPS = new CatalogKey('groups', firstVersion('the list of groups', list(
 const OPENED_AT = new CatalogKey('opened-at', pairsToEnd(varint, varint));
 const STANDALONE = new CatalogKey('standalone-member', firstVersion('the member', MEMBER));
 const GROUP_ROSTER = new CatalogKey('roster', firstVersion('the roster', ROSTER));
+const LEFT_GROUP = struct<LeftGroup>({ group: varint, founders: list(varint), successors: list(varint) });
+const LEFT_GROUPS = new CatalogKey('left-groups', firstVersion('the list of left groups', list(LEFT_GROUP)));
 
 /** Typed access to a node's catalog. Every save is one transaction. While one is in flight, later saves are merged. */
 export class HostCatalog {
@@ -152,6 +164,10 @@ export class HostCatalog {
 
   saveRoster(roster: Roster): Promise<void> {
     return this.save([GROUP_ROSTER.set(roster)]);
+  }
+
+  saveLeftGroups(groups: readonly LeftGroup[]): Promise<void> {
+    return this.save([LEFT_GROUPS.set(groups)]);
   }
 
   /** Waits for the saves in flight, and ignores their errors. */
@@ -187,6 +203,7 @@ export function readHostRecord(values: CatalogValues): HostRecord {
     }),
     standalone: STANDALONE.read(values),
     roster: GROUP_ROSTER.read(values),
+    leftGroups: LEFT_GROUPS.read(values),
   };
 }
 

@@ -68,6 +68,7 @@ export class Group {
   readonly #timing: GroupTiming;
   readonly #tickMs: number;
   readonly #lostLog: LostLog;
+  readonly #commitAtOpen: number;
   #state: GroupState;
   #failure: Error | undefined;
   #failedWhile: string | undefined;
@@ -107,6 +108,7 @@ export class Group {
     if (options.founders !== undefined && log.lastIndex() === 0 && log.hardState.term === 0) {
       this.raw.bootstrap(options.founders.map((id) => ({ id })));
     }
+    this.#commitAtOpen = this.raw.commit;
   }
 
   /** Ticks since the group was opened. */
@@ -135,6 +137,11 @@ export class Group {
 
   get appliedIndex(): number {
     return this.watermark.index;
+  }
+
+  /** Whether it has yet to apply entries that were committed when it was opened. */
+  get isReplaying(): boolean {
+    return this.appliedIndex < this.#commitAtOpen;
   }
 
   get isLeader(): boolean {

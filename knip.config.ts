@@ -81,6 +81,7 @@ const config: KnipConfig = {
   ignoreExportsUsedInFile: { interface: true, type: true },
   ignoreBinaries: [
     'caddy',
+    'cc',
     'fallocate',
     'flotilla',
     'go',

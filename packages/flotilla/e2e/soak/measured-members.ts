@@ -5,8 +5,9 @@ import { commandLine, freePorts, type RuntimeName, Subprocess, temporaryFolder }
 import { onTestFinished } from 'vitest';
 
 /**
- * What a process holds after a garbage collection. Memory is in bytes: `heap` and `handles` are V8's in all threads, and
- * `native` is that of `malloc`. Resident memory would also rise with V8's young generation and the allocator's free lists.
+ * What a process holds after a garbage collection. Memory is in bytes: `heap` and `handles` are V8's in all threads,
+ * and `native` is that of `malloc`. Resident memory would also rise with V8's young generation and the allocator's
+ * free lists.
  */
 export type Usage = Record<'heap' | 'handles' | 'native' | 'threads' | 'descriptors', number>;
 

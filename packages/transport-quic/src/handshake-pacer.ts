@@ -10,13 +10,16 @@ import { dialError } from './session-errors.js';
 
 /** Chromium's delay, which it multiplies by a random factor of 0.5 to `jitterMax`. */
 const THROTTLE = { firstMs: 10, maxMs: 60_000, jitterMax: 1.5, memoryMs: 300_000 };
-/** The time between two attempts of a page without a session (ms). Two minutes then cost nine failures. */
-const OUTAGE_PAUSE_MS = 14_000;
 /**
- * The first pauses of an outage (ms). They make each later handshake four times as slow. A member cannot afford that,
- * since it must get a session with each of its servers back.
+ * The pauses between the attempts of a page without a session (ms). The last `earlyMs` ends before the 20th second. So
+ * two servers are tried within 15 s after an outage of 5 s, and one of them may stay down.
  */
-const EARLY_PAUSES_MS = [2_000, 5_000];
+const OUTAGE_PAUSES = {
+  /** Two minutes cost about eleven failures. The page then needs only one session. */
+  quick: { earlyMs: [2_000, 5_000, 12_500], laterMs: 14_000 },
+  /** Two minutes cost nine failures. A member cannot afford more, since it needs a session with each of its servers. */
+  sparing: { earlyMs: [9_000, 10_900], laterMs: 14_900 },
+};
 /** The pauses for one address while the page has other sessions. */
 const ADDRESS_PAUSES = { firstMs: 4_000, maxMs: 60_000 };
 /** Sessions that end within this time after a failure belong to the same outage (ms). */
@@ -138,8 +141,8 @@ export class HandshakePacer {
     }
     if (this.#rounds === 0 || (sinceMs < this.#earlierThanMs && failures < DEAD_AFTER_FAILURES)) return -Infinity;
     const triesEarly = !this.#hasMember || this.#down.size === 1 || !this.#hasHadSession;
-    const earlyMs = triesEarly ? EARLY_PAUSES_MS[this.#rounds - 1] : undefined;
-    return this.#attemptedAtMs + (earlyMs ?? OUTAGE_PAUSE_MS) - this.#longestThrottleMs();
+    const { earlyMs, laterMs } = triesEarly ? OUTAGE_PAUSES.quick : OUTAGE_PAUSES.sparing;
+    return this.#attemptedAtMs + (earlyMs[this.#rounds - 1] ?? laterMs) - this.#longestThrottleMs();
   }
 
   #grant(waiter: Waiter, isRetry: boolean): void {

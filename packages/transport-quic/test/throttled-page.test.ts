@@ -129,6 +129,24 @@ test.for([5_000, 120_000])('a member has all three sessions within 15 s after an
   }
 });
 
+test.for(SERVERS.flatMap((dead) => [true, false].map((isMember) => ({ dead, isMember }))))(
+  'a page has a session within 15 s after an outage of 5 s, also if one server stays down: %j',
+  async ({ dead, isMember }) => {
+    for (const seed of SEEDS) {
+      const page = await connectedPage(SERVERS, seed, isMember);
+      await outage(page, SERVERS, 5_000);
+      page.down.add(dead);
+      expect(await page.timeUntil(1)).toBeLessThan(15_000);
+    }
+  },
+);
+
+test('a member has all three sessions within 5 s after an outage of 5 s', async () => {
+  const page = await connectedPage(SERVERS);
+  await outage(page, SERVERS, 5_000);
+  expect(await page.timeUntil(3)).toBeLessThan(5_000);
+});
+
 test.for([
   { who: 'a client', servers: SERVERS, isMember: false },
   { who: 'a member with one server', servers: ['a'], isMember: true },

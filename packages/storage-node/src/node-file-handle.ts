@@ -7,12 +7,15 @@ import type { BlockingWrites } from './blocking-writes.js';
 import { codeOf, storageError } from './node-error.js';
 import { retried } from './retry.js';
 
+/** Decides which writes are made on the event loop. */
+export type WriteChoice = Pick<BlockingWrites, 'admit' | 'took'>;
+
 /** Implements the port's FileHandle with a file of the runtime. */
 export class NodeFileHandle implements FileHandle {
   readonly path: string;
   readonly #handle: SystemHandle;
   readonly #syncsEachWrite: boolean;
-  readonly #blocking: BlockingWrites | undefined;
+  readonly #blocking: WriteChoice | undefined;
   #closed: Promise<void> | undefined;
   /**
    * The writes in flight that use the descriptor directly. The runtime's handle would close without waiting for them.
@@ -25,7 +28,7 @@ export class NodeFileHandle implements FileHandle {
    * so through the flag it was opened with.
    * @param blocking Without it, all writes use the thread pool.
    */
-  constructor(path: string, handle: SystemHandle, syncsEachWrite: boolean, blocking?: BlockingWrites) {
+  constructor(path: string, handle: SystemHandle, syncsEachWrite: boolean, blocking?: WriteChoice) {
     this.#blocking = blocking;
     this.path = path;
     this.#handle = handle;

@@ -9,12 +9,15 @@ import { DATA_SYNC_FLAG, isDataSyncReal } from './data-sync-flag.js';
 import { lockFolder } from './folder-lock.js';
 import { makeFolders } from './make-folders.js';
 import { codeOf, storageError } from './node-error.js';
-import { NodeFileHandle } from './node-file-handle.js';
+import { NodeFileHandle, type WriteChoice } from './node-file-handle.js';
 import { openFile } from './open-file.js';
 import { retried } from './retry.js';
 import { syncFolder } from './sync-folder.js';
 
 const FILE_MODE = 0o600;
+/** Deno writes at a position on the event loop in any case. Its asynchronous call would only delay the sync. */
+const BEFORE_A_SYNC: WriteChoice | undefined =
+  'Deno' in globalThis ? { admit: () => true, took: () => undefined } : undefined;
 
 /** Options for `nodeFiles`. */
 export interface NodeFilesOptions {
@@ -59,7 +62,7 @@ class NodeFiles implements Files {
       const handle = await openWith(flags | DATA_SYNC_FLAG);
       this.#isFlagReal ??= isDataSyncReal(full);
       const isFlagReal = await this.#isFlagReal;
-      return new NodeFileHandle(full, handle, !isFlagReal, isFlagReal ? this.#blocking : undefined);
+      return new NodeFileHandle(full, handle, !isFlagReal, isFlagReal ? this.#blocking : BEFORE_A_SYNC);
     } catch (error) {
       throw storageError('open', full, error);
     }

@@ -16,14 +16,19 @@ const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 
 /** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
-  ['soak.full', 3],
   ['planted-bugs/dist', 8],
-  ['crash-points/dist', 3],
-  ['simulate/dist', 2],
-  ['test:deno', 4],
+  ['rooms/faults', 5],
+  ['e2e/upgrade', 4],
+  ['test:deno', 3],
+  ['three-runtimes', 3],
+  ['fresh-clone', 3],
+  ['e2e/certificates.', 3],
+  ['soak.full', 2],
+  ['crash-points/dist', 2],
+  ['simulate/dist', 1.5],
   ['chromium', 2],
-  ['nemesis/e2e', 3],
-  ['fresh-clone', 5],
+  ['nemesis/e2e', 2],
+  ['e2e-deno', 0.5],
   ['.slow.', 0.5],
 ];
 

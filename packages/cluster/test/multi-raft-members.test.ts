@@ -202,6 +202,51 @@ test.for([false, true])(
   },
 );
 
+test.for([false, true])(
+  'a founder that has left a group gets a replica when the leader adds it again (another member is down: %s)',
+  async (isOneDown) => {
+    const fleet = await withoutTwoFounders(false);
+    if (isOneDown) await fleet.node(5).stop();
+    await fleet.node(3).stop();
+    await fleet.found(3, [1, 2, 3]);
+    await fleet.change(isOneDown ? { addLearner: 3 } : { addVoter: 3 });
+    await fleet.until(() => fleet.texts(3, 1).length === 1);
+    await fleet.settle(fleet.at(3).removeGroup(1));
+    await fleet.virtual.advance(1_000);
+    expect(fleet.at(3).groupIds()).toEqual([]);
+  },
+);
+
+test('a silent node delays only one call of addGroup, however many groups have moved to it', async () => {
+  const fleet = new Fleet(8);
+  const [first, second, groups] = [await fleet.start(1, [1, 2]), await fleet.start(2, [1, 2]), [1, 2, 3, 4, 5]];
+  for (const group of groups) {
+    await fleet.settle(Promise.all([first.addGroup(group, [1]), second.joinGroup(group)]));
+    await fleet.settle(first.whenLeader(group).then(() => first.propose(group, utf8Encode('x'))));
+    await fleet.settle(first.changeMembers(group, [{ addVoter: 2 }, { remove: 1 }]));
+    await fleet.settle(first.removeGroup(group));
+  }
+  await fleet.node(1).stop();
+  fleet.network.isolate('2');
+  const [again, beganMs] = [await fleet.start(1, [1, 2]), fleet.virtual.now()];
+  for (const group of groups) await fleet.settle(again.addGroup(group, [1]));
+  expect([again.groupIds(), Math.floor((fleet.virtual.now() - beganMs) / 1_000)]).toEqual([[], 2]);
+});
+
+test('a group is not founded again beside the replica of a former learner, until that replica is removed', async () => {
+  const fleet = await Fleet.of(1, 2);
+  await fleet.join(4);
+  await fleet.change({ addLearner: 4 });
+  await fleet.count(4);
+  for (const id of [1, 2]) await fleet.settle(fleet.at(id).removeGroup(1));
+  for (const id of [1, 2]) await fleet.node(id).stop();
+  await fleet.start(2, ALL);
+  await expect(fleet.found(1, [1, 2])).rejects.toMatchObject({ code: 'InvalidConfig' });
+  await fleet.settle(fleet.at(4).removeGroup(1));
+  for (const id of [1, 2]) await fleet.settle(fleet.at(id).addGroup(1, [1, 2]));
+  expect(await fleet.count(1)).toBe(0);
+});
+
 test('a founder that has left a group founds it again once the group has ended everywhere', async () => {
   const fleet = await withoutTwoFounders(false);
   for (const id of [1, 4, 5]) await fleet.settle(fleet.at(id).removeGroup(1));
@@ -219,15 +264,16 @@ test('a group that was deleted on all its members is founded again by nodes that
 });
 
 test.for(['before', 'after'])(
-  'the only founder returns with an empty folder, and calls addGroup %s it is added again',
+  'the only founder returns with an empty folder, and is told to join %s it is added again',
   async (order) => {
     const fleet = await grownToThree();
     await fleet.node(1).stop();
     await fleet.change({ remove: 1 });
     if (order === 'after') await fleet.change({ addLearner: 1 });
     const node = await fleet.start(1, ALL, { folder: 'empty' });
-    await fleet.settle(node.addGroup(1, [1]));
+    await expect(fleet.settle(node.addGroup(1, [1]))).rejects.toMatchObject({ code: 'InvalidConfig' });
     await fleet.settle(node.joinGroup(1));
+    await fleet.settle(node.addGroup(1, [1]));
     await fleet.change({ addLearner: 1 });
     expect(await fleet.count(1)).toBe(2);
   },

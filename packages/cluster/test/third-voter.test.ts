@@ -115,6 +115,28 @@ test('a third member does not wait for ever for a group that the second member h
   expect(votersOf(a)).toEqual([3, 1, 3]);
 });
 
+test('a third member does not wait for ever while the other two cannot reach each other', async () => {
+  const { world, a, b, c } = await oneFounder();
+  world.network.disconnect(a.name, b.name);
+  await world.settle(whenVoting(await c.start()), 60_000);
+  expect(votersOf(a)).toEqual([1, 1, 1]);
+});
+
+test.for([['mem://a:1'], ['mem://a:1', 'mem://b:1', 'mem://c:1']].map((seeds) => ({ seeds })))(
+  'a third member whose disk is full does not wait for ever, with the seeds $seeds',
+  async ({ seeds }) => {
+    const world = new ClusterWorld({ config: { numGroups: 2, seeds, label: ['zone=one'] } });
+    const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
+    for (const node of [a, b]) await node.start();
+    await world.allReady(a, b);
+    await world.virtual.advance(60_000);
+    await world.settle((await c.start()).whenReady());
+    c.files.capacityBytes = c.files.usedBytes;
+    await world.settle(whenVoting(c.node), 60_000);
+    expect(votersOf(a)).not.toContain(3);
+  },
+);
+
 test('a third member does not wait if the replication factor is 1', async () => {
   const { world, a, c } = await oneFounder({ replicationFactor: 1 });
   await world.settle(whenVoting(await c.start()));

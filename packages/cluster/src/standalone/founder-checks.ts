@@ -133,6 +133,11 @@ export class FounderChecks {
       if (voters.includes(node) && (hasOtherFounders || successors === undefined))
         this.#checkAgrees(node, theirs, voters);
       if (hasOtherFounders) continue;
+      const isOnlyWitness = theirs.founders.length === 0 && theirs.members.length > 0 && successors === undefined;
+      if (isOnlyWitness && voters.every((voter) => voter === nodeId || this.#peers.known(voter, group) === 'none')) {
+        const advice = `Call joinGroup if that group goes on, or else removeGroup on node ${node}`;
+        refuseOption('voters', `group ${group}: ${secondGroup(node, undefined)}. ${advice}`);
+      }
       // The group goes on without this node, or may do so.
       if (theirs.members.length === 0 ? isSuccessor : !theirs.members.includes(nodeId)) return 'skip';
       if (theirs.members.length > 0 && !isAsFounded(theirs)) opening = 'join';

@@ -72,6 +72,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   readonly #members: Map<number, string>;
   /** The calls of `addGroup` that are under way, by group. */
   readonly #adding = new Map<number, Promise<void>>();
+  /** Groups that had gone on without this node at `addGroup`. It joins one when a leader has added it again. */
+  readonly #skipped = new Set<number>();
   /** These are set by `start`. */
   #peers!: PeerReplicas;
   #founders!: FounderChecks;
@@ -121,6 +123,9 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
         },
         forgetFolders: () => this.#formerFolders.forget(),
         mayHear: (node, group) => this.#founders.mayHear(node, group),
+        leaderCalls: (group) => {
+          if (this.#skipped.delete(group)) this.runningParts().watchSave(this.joinGroup(group));
+        },
       },
     };
   }
@@ -151,7 +156,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   /**
    * Founds a group on this node. Call it on each of the first `voters` with the same list. If the group is held, it
    * only checks the list, so a program may call it at every start. To add a member, use `changeMembers`. If the
-   * group has gone on without this node, it does nothing.
+   * group has gone on without this node, the node opens a replica only when the leader adds it again.
    *
    * Rejects with InvalidArgument for bad ids or a list without this node; with InvalidConfig if the group exists with
    * other founders, here or on a listed node; with UnknownIncarnation if this node has lost its folder; and with
@@ -172,7 +177,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   async #add(group: number, founders: readonly number[]): Promise<void> {
     const opening = await this.#founders.check(group, founders);
     const { groups, setup } = this.#partsToAddTo();
-    if (opening === 'skip') return;
+    if (opening === 'skip') return void this.#skipped.add(group);
     if (opening === 'join') return this.joinGroup(group);
     await setup.replicas.add(group, founders, () => {
       groups.addGroup(group, founders);
@@ -208,6 +213,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     // An earlier call of `addGroup` takes effect first.
     if (this.#adding.has(group)) await Promise.allSettled([this.#adding.get(group)]);
     const { groups, setup } = this.runningParts();
+    this.#skipped.delete(group);
     const noted = this.#founders.leave(group);
     const prepare = (): Promise<void> => noted.then(() => groups.prepareRemoval(group));
     await Promise.all([noted, setup.replicas.remove(group, () => groups.removeGroup(group), prepare)]);

@@ -34,6 +34,9 @@ function settledMembers(replica: Group, founders: readonly number[]): readonly n
   return replica.isReplaying || (founders.length === 0 && !members.includes(replica.nodeId)) ? [] : members;
 }
 
+/** A node that has not answered a probe is not probed again for this long, so it delays only one call (ms). */
+const SILENT_MS = 60_000;
+
 /** `unknown`: the node has not answered, or runs an earlier release. */
 export type PeerReplica = ReplicaSummary | 'none' | 'unknown';
 
@@ -53,6 +56,8 @@ export class PeerReplicas {
   readonly #firstLists = new Map<number, Promise<unknown>>();
   /** Connected nodes whose list has not arrived yet. */
   readonly #awaited = new Set<number>();
+  /** When the last probe of each node has failed (ms). */
+  readonly #silentAtMs = new Map<number, number>();
 
   constructor(parts: NodeParts, prober: ReplicaProber, replicas: ReplicaList) {
     this.#parts = parts;
@@ -121,7 +126,12 @@ export class PeerReplicas {
   async #probe(node: number, group: number | undefined): Promise<readonly ReplicaSummary[] | undefined> {
     const address = this.#prober.members.get(node);
     if (address === undefined) return undefined;
-    const { answer, hello } = await probeMember(this.#prober, address, LIST_REPLICAS, group);
+    const { runtime } = this.#prober;
+    if (runtime.now() < (this.#silentAtMs.get(node) ?? -Infinity) + SILENT_MS) return undefined;
+    const { answer, hello } = await probeMember(this.#prober, address, LIST_REPLICAS, group).catch((error: unknown) => {
+      if (isFlotillaError(error, 'Timeout')) this.#silentAtMs.set(node, runtime.now());
+      throw error;
+    });
     if (hello.nodeId !== node || hello.clusterId !== this.#prober.clusterId) return undefined;
     this.#parts.checkFolders(hello);
     return answer;

@@ -74,6 +74,7 @@ export interface PeerGuard {
   /** Forgets the folders of the nodes that no longer count. */
   forgetFolders(): void;
   readonly mayHear: (node: number, group: number) => boolean;
+  readonly leaderCalls: (group: number) => void;
 }
 
 /** The parts of a node. */
@@ -236,7 +237,10 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       this.#reportFailure(error);
     };
     const { guard } = setup;
-    const peers: PeerNetwork = { ...links.network(), ...(guard && { mayHear: guard.mayHear }) };
+    const peers: PeerNetwork = {
+      ...links.network(),
+      ...(guard && { mayHear: guard.mayHear, leaderCalls: guard.leaderCalls }),
+    };
     const onRoom = (error: FlotillaError | undefined): void => this.roomChanged?.(error);
     const loop = new RaftLoop({
       machineFolders: this.#options.storage?.machineFolders,

@@ -65,7 +65,6 @@ function statementBytesOf(sql: string, statement: NativeStatement, included: rea
 }
 
 function includedLengthOf(sql: string, included: readonly IncludedText[]): number {
-  if (included.length === 0) return 0;
   const [text, isSelect] = [sql.toLowerCase(), firstToken(sql) === 'select'];
   return included
     .filter(({ type, name }) => (type === 'view' || !isSelect) && text.includes(name))

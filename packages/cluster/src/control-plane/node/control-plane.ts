@@ -152,6 +152,7 @@ export class ControlPlane implements GroupObserver {
     this.thirdVoter = new ThirdVoterWait({
       ...options,
       thirdPlaces,
+      cannotWrite: () => options.health().cannotWrite === true,
       catchUp: (node, group) => commands.catchUp(node, group, { signal: options.stopping }),
     });
     this.catchUp = new StartCatchUp({ ...options, thirdPlaces });

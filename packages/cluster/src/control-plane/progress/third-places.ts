@@ -5,7 +5,7 @@ import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 
-interface ThirdPlacesOptions extends Pick<ControlContext, 'config' | 'peers' | 'view'> {
+interface ThirdPlacesOptions extends Pick<ControlContext, 'config' | 'peers' | 'view' | 'groups'> {
   /** Whether this node was a member before this start. */
   readonly isRestart: boolean;
   /** The advertised addresses. */
@@ -16,8 +16,8 @@ interface ThirdPlacesOptions extends Pick<ControlContext, 'config' | 'peers' | '
 
 /** Election timeouts between two checks of whether the groups fit on this node. */
 const CHECK_ELECTIONS = 4;
-/** Election timeouts in which an expected move must begin. `StrayRemoval` takes up to 36 to remove a stand-in. */
-const PATIENCE_ELECTIONS = 60;
+/** Election timeouts in which the expected moves must advance. `StrayRemoval` takes up to 36 to remove a stand-in. */
+export const PATIENCE_ELECTIONS = 60;
 
 /**
  * Finds the groups that survive no failure until this node votes in them. If this node were ready before, an operator
@@ -33,9 +33,9 @@ export class ThirdPlaces {
   /** The groups for which this node had no space at the last check. */
   #tooLarge: readonly number[] = [];
   #nextCheckMs = -Infinity;
-  /** The number of groups that have a stand-in or one voter, and when that number last changed. */
+  /** The number of groups that have a stand-in or one voter, and when it last changed or a copy was running. */
   #progress = { groups: 0, atMs: 0 };
-  /** Whether their moves should have begun. Only group 0's leader knows why they have not. */
+  /** Whether their moves should have advanced. Only group 0's leader knows why they have not. */
   #isOverdue = false;
 
   constructor(options: ThirdPlacesOptions) {
@@ -64,9 +64,14 @@ export class ThirdPlaces {
 
   /** Keeps the lists of groups up to date. A step calls it for as long as it waits for them. */
   check(pass: Pass): void {
-    const { config, view, fittingGroups } = this.#options;
+    const { config, view, groups, fittingGroups } = this.#options;
     const expected = [...this.#withStandIn(), ...this.#withOneVoter()];
-    if (expected.length !== this.#progress.groups) this.#progress = { groups: expected.length, atMs: pass.nowMs };
+    const isCopying = expected.some((group) => {
+      const replica = groups.set.get(group);
+      return replica?.appliedIndex === 0 && replica.raw.leader !== 0;
+    });
+    if (expected.length !== this.#progress.groups || isCopying)
+      this.#progress = { groups: expected.length, atMs: pass.nowMs };
     this.#isOverdue =
       expected.length > 0 && pass.isDue(this.#progress.atMs + PATIENCE_ELECTIONS * config.electionTimeoutMs);
     const vacant = [...this.#withTwoVoters(), ...expected];
@@ -91,7 +96,7 @@ export class ThirdPlaces {
   }
 
   #awaited(groups: readonly number[], isOverdue: boolean): number[] {
-    return groups.filter((group) => this.#isTarget(group) || !(isOverdue || this.#tooLarge.includes(group)));
+    return groups.filter((group) => !isOverdue && (this.#isTarget(group) || !this.#tooLarge.includes(group)));
   }
 
   #isTarget(group: number): boolean {

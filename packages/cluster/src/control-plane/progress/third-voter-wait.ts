@@ -3,7 +3,7 @@ import type { ControlContext } from '../control/control-context.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
-import type { ThirdPlaces } from './third-places.js';
+import { PATIENCE_ELECTIONS, type ThirdPlaces } from './third-places.js';
 
 /** Options for a `ThirdVoterWait`. */
 export interface ThirdVoterWaitOptions extends Pick<ControlContext, 'config' | 'peers' | 'view'> {
@@ -11,6 +11,8 @@ export interface ThirdVoterWaitOptions extends Pick<ControlContext, 'config' | '
   readonly isRestart: boolean;
   /** Whether this node has the cluster's metadata. */
   readonly isReady: () => boolean;
+  /** Whether this node's disk is full or hangs. */
+  readonly cannotWrite: () => boolean;
   readonly thirdPlaces: ThirdPlaces;
   /** Waits until a live node has applied what a group has committed. */
   readonly catchUp: (node: number, group: number) => Promise<void>;
@@ -37,6 +39,7 @@ export class ThirdVoterWait {
   /** The groups that had one voter. */
   readonly #growing = new Set<number>();
   #startMs: number | undefined;
+  #unwritableSinceMs: number | undefined;
   #hasPulled = false;
   #isDone = false;
 
@@ -77,7 +80,7 @@ export class ThirdVoterWait {
         });
       }
     }
-    if (this.#awaited.size > 0 && !this.#missesPartner(pass, startMs)) return;
+    if (this.#awaited.size > 0 && !this.#missesPartner(pass, startMs) && !this.#staysUnwritable(pass)) return;
     this.#isDone = true;
     for (const listener of this.#listeners) listener();
   }
@@ -99,6 +102,15 @@ export class ThirdVoterWait {
       });
     }
     return true;
+  }
+
+  /** A node that cannot write gets no vote until an operator helps. */
+  #staysUnwritable(pass: Pass): boolean {
+    const { config, cannotWrite } = this.#options;
+    // A disk that fills does not wake the loop.
+    pass.runAt(pass.nowMs + config.electionTimeoutMs);
+    this.#unwritableSinceMs = cannotWrite() ? (this.#unwritableSinceMs ?? pass.nowMs) : undefined;
+    return pass.nowMs >= (this.#unwritableSinceMs ?? Infinity) + PATIENCE_ELECTIONS * config.electionTimeoutMs;
   }
 
   #missesPartner(pass: Pass, startMs: number): boolean {

@@ -22,6 +22,8 @@ export interface PeerNetwork {
   understoodLevelOf?(node: number): number | undefined;
   /** Whether the replica of a group may take messages and snapshots from a node. Optional. */
   mayHear?(node: number, group: number): boolean;
+  /** The leader of a group that this node does not hold counts it as a member. Optional. */
+  leaderCalls?(group: number): void;
   /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
   openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
   /** The disk failed: break all connections at once, so that leadership moves. */

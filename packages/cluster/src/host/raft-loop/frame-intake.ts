@@ -12,7 +12,7 @@ export interface FrameIntakeParts {
   readonly runtime: Runtime;
   readonly epoch: EpochMark;
   readonly metrics: LoopMetrics;
-  readonly peers: Pick<PeerNetwork, 'mayHear'>;
+  readonly peers: Pick<PeerNetwork, 'mayHear' | 'leaderCalls'>;
 }
 
 /** Bytes of frames that may wait for a turn. */
@@ -101,6 +101,7 @@ export class FrameIntake {
     const group = groups.get(id);
     if (group === undefined) {
       metrics.errors.unknown_group++;
+      if (message.type === MessageType.App || message.type === MessageType.Heartbeat) peers.leaderCalls?.(id);
       return;
     }
     if (group.incarnation !== incarnation) {

@@ -140,8 +140,6 @@ async function resultOfPage(folder, executablePath) {
     await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
     const tab = await browser.newPage();
     await tab.goto(`http://127.0.0.1:${server.address().port}/`);
-    // webpack's script may still load its chunks after the page's `load` event.
-    await tab.waitForFunction("'result' in globalThis");
     return await tab.evaluate('globalThis.result');
   } finally {
     await browser.close();

@@ -61,6 +61,7 @@ spec:
           # Requests still arrive for a moment after a pod is told to end.
           lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          # A database with `module` needs at least 1Gi. See "Size a server" in docs/reference/performance.md.
           resources: { requests: { cpu: 250m, memory: 512Mi }, limits: { memory: 512Mi } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/seats }

@@ -16,11 +16,11 @@ const LOADS = {
 };
 
 /** Its tenants get connections of their own, and 0.8 MiB more for their schemas and statements. */
-async function openTenants() {
+async function openTenants(openScale = 3) {
   const folder = await temporaryFolder();
-  const tenants = tenantsIn(folder.path, true);
+  const tenants = tenantsIn(folder.path, true, openScale);
   onTestFinished(() => (tenants[Symbol.dispose](), folder[Symbol.asyncDispose]()));
-  Object.assign(tenants.engine, { openMax: 100, share: 1 / 40 });
+  Object.assign(tenants.engine, { openMax: 100, share: 1 / 120 });
   return {
     engine: tenants.engine,
     run: (key: string, statements: string[]) => tenants.call(key, 'commands', statements, { mustMigrate: true }),
@@ -42,6 +42,13 @@ test('tenants with few statements stay open, while those with many are closed', 
   const { run, open } = await openTenants();
   for (const key of KEYS) run(key, key < 'c' ? ['SELECT 1'] : LOADS.lists);
   expect(open()).toEqual(['a', 'b', 'e', 'f']);
+});
+
+test('a member with 1 GiB keeps as many statements as one with 3 GiB', async () => {
+  const { engine, run, open } = await openTenants(1);
+  engine.share = 1 / 30;
+  for (const key of KEYS) run(key, LOADS.lists);
+  expect(open()).toEqual(KEYS);
 });
 
 test('a statement that is repeated counts once', async () => {

@@ -26,7 +26,7 @@ export { ONLY_GROUP } from './standalone/members.js';
 export type { NodeSetup } from './standalone/standalone-node.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
-export { exceedsWriteBudget, type WriteBudget } from './host/group/write-budget.js';
+export type { WriteBudget } from './host/group/write-budget.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';

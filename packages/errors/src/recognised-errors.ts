@@ -41,3 +41,11 @@ export function isRemoval(error: unknown): boolean {
   if (!isFlotillaError(error, 'UnknownIncarnation')) return false;
   return error.details.state === 'decommissioned' || error.message.includes(REMOVED);
 }
+
+/** The `resource` of the error with which a group that is being copied refuses a write. */
+export const COPY_BUDGET = 'bytes written during a copy';
+
+/** Whether the budget of a group that is being copied has refused a write, here or on another node. */
+export function exceedsWriteBudget(error: unknown): error is FlotillaError<'Overloaded'> {
+  return isFlotillaError(error, 'Overloaded') && error.details.resource === COPY_BUDGET;
+}

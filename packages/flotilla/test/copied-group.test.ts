@@ -75,6 +75,14 @@ test('small commands that arrive together with a large one are applied once, and
   expect(await teams.of('a').count()).toBe(3);
 });
 
+test('large commands that share a request each learn that they were not applied', async () => {
+  const { teams } = await withoutSpareBytes();
+  const first = teams.of('a').upload(10);
+  const uploads = [1_000, 1_500, 2_000].map((timeoutMs) => teams.of('a', { timeoutMs }).save(large()));
+  await Promise.all([first, ...uploads.map((each) => expect(each).rejects.toMatchObject({ outcome: 'definite' }))]);
+  expect(await teams.of('a').count()).toBe(2);
+});
+
 test('a timer that writes much runs once bytes are spare', async () => {
   const { teams, seen, allow } = await withoutSpareBytes();
   await teams.of('a').uploadSoon();

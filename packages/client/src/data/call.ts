@@ -123,7 +123,7 @@ export class Caller {
       };
       return gate.lacksName(command.keyspace) ? gate.lookUpNames().then(sendAdmitted) : sendAdmitted();
     }
-    const { vshard, group, near = 0, splits, hasFallback = false, waitMs, runsCode, merged } = to;
+    const { vshard, group, near = 0, splits, hasFallback = false, waitMs, runsCode, hasSeveralCalls, merged } = to;
     const bytes = encodeClientCommand(splits === undefined ? command : { ...command, splits });
     checkCallerInput(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
@@ -141,6 +141,7 @@ export class Caller {
         hasFallback,
         waitMs,
         runsCode,
+        hasSeveralCalls,
         merged,
         shared,
         expects: command.operation.kind,

@@ -23,6 +23,8 @@ export interface Destination {
   readonly waitMs?: number | undefined;
   /** Where a read runs the user's code, which may take long. Another attempt would only run it again. */
   readonly runsCode?: 'leader' | 'anywhere' | undefined;
+  /** The request is not repeated if it exceeds the budget of a copy, since its calls have different deadlines. */
+  readonly hasSeveralCalls?: boolean | undefined;
   /** For a merged read. It is only repeated while its server is busy. */
   readonly merged?: MergedRoute;
 }

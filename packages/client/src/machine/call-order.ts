@@ -1,5 +1,5 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { exceedsWriteBudget, toFlotillaError } from '@flotilla/errors/internal';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientOverloaded, withOutcome } from '../client-errors.js';
@@ -146,8 +146,11 @@ export class CallOrder {
         // Callers that have got their answers often call again. The first of them would otherwise travel alone.
         if (outcomes.length > 1) await turn(this.#runtime);
       } catch (error) {
+        // A call that times out within a request of others has an unknown outcome. Alone, it learns of the refusal.
+        const goesAlone = calls.length > 1 && exceedsWriteBudget(error) && error.outcome === 'definite';
+        if (goesAlone) callsMax = 1;
         for (const call of calls) {
-          if (call !== first && concernsFirstCall(error)) this.#answer(call, undefined);
+          if (goesAlone || (call !== first && concernsFirstCall(error))) this.#answer(call, undefined);
           else if (this.#remove(call)) call.reject(error);
         }
       }

@@ -157,7 +157,8 @@ export class ClientCaller implements MachineCaller {
     const reply = await withTraceFallback(batch.calls, (calls) => {
       const body = encodeBatch({ ...batch, calls, version });
       const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });
-      return sendCalls(this.#sender, { kind, headKey, name, body, standIn, near: this.#own?.node() ?? 0 }, options);
+      const [near, hasSeveralCalls] = [this.#own?.node() ?? 0, calls.length > 1];
+      return sendCalls(this.#sender, { kind, headKey, name, body, standIn, near, hasSeveralCalls }, options);
     });
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }

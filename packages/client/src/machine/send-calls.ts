@@ -24,6 +24,8 @@ export interface InstanceRequest {
   readonly near: number;
   /** See `Destination.waitMs`. */
   readonly waitMs?: number;
+  /** See `Destination.hasSeveralCalls`. */
+  readonly hasSeveralCalls?: boolean;
   /** The body that cancels the request if its outcome is unknown. Without it, the request is repeated instead. */
   readonly standIn?: () => Uint8Array;
 }
@@ -36,14 +38,14 @@ export function standInFor(calls: readonly Call[]): readonly Call[] {
 /** Commands that ran on an outdated state were not applied, so their reply has no outcomes. */
 export async function sendCalls(
   caller: Caller,
-  { kind, headKey, name, body, near, waitMs, standIn }: InstanceRequest,
+  { kind, headKey, name, body, near, waitMs, hasSeveralCalls, standIn }: InstanceRequest,
   options: InstanceOptions & CallOptions,
 ): Promise<Reply> {
   const key = utf8Encode(headKey);
   const { consistency } = readOptionsOf(options);
   const place = consistency === 'stale' ? ('anywhere' as const) : ('leader' as const);
   const runsCode = kind === 'query' && waitMs === undefined ? place : undefined;
-  const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs, runsCode };
+  const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs, runsCode, hasSeveralCalls };
   const command = { keyspace: 0, operation: { kind, key, body } };
   const onUnknown = (resend: Resend): void => {
     const other = standIn && encodeClientCommand({ keyspace: 0, operation: { kind, key, body: standIn() } });

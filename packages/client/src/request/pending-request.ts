@@ -70,6 +70,8 @@ export interface RequestSpec {
   readonly waitMs?: number | undefined;
   /** See `Destination.runsCode`. */
   readonly runsCode?: 'leader' | 'anywhere' | undefined;
+  /** See `Destination.hasSeveralCalls`. */
+  readonly hasSeveralCalls?: boolean | undefined;
   /** See `Destination.merged`. */
   readonly merged?: MergedRoute | undefined;
   /** Replaces the client's own session. */

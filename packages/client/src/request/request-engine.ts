@@ -1,4 +1,5 @@
 import { type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { exceedsWriteBudget } from '@flotilla/errors/internal';
 import { decodeAnswer } from '@flotilla/protocol';
 import { answerOf, errorOfAnswer, refusalOf } from '@flotilla/protocol/internal';
 import { onAbort, type Runtime } from '@flotilla/runtime';
@@ -289,10 +290,13 @@ export class RequestEngine implements RequestOwner {
 
   #retryLater(request: PendingRequest, error: FlotillaError): void {
     const busy = failureKind(error) === 'busy';
-    const limitMs = limitWaitMs(error);
+    const [limitMs, isCopied] = [limitWaitMs(error), exceedsWriteBudget(error)];
+    if (isCopied && request.spec.hasSeveralCalls === true && this.#outcome(request) === 'definite')
+      return this.#reject(request, error);
     request.failures++;
     if (!busy) this.#leaderless.add(request);
-    const rounds = busy ? request.failures : leaderlessRounds(request.failures);
+    // The budget of a copy grows all the time. Doubled pauses would leave the unlucky callers waiting for seconds.
+    const rounds = busy && !isCopied ? request.failures : leaderlessRounds(request.failures);
     const { deadline, timeoutMs } = request.spec;
     const pauseMs = (limitMs ?? 0) + backoffMs(this.#runtime, RETRY_BACKOFF, rounds);
     const wait = skipLateRetry(pauseMs, deadline - this.#runtime.now(), timeoutMs);

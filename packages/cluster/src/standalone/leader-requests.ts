@@ -1,11 +1,10 @@
 import { blob, struct, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { notReady, timedOut, exceedsWriteBudget } from '@flotilla/errors/internal';
 import { type Deadline, delay, type Runtime } from '@flotilla/runtime';
 import { untilAborted } from '../host/async/waits.js';
 import type { HostedGroups } from '../host/group-set/hosted-groups.js';
 import type { Proposed } from '../host/group/completion-sink.js';
-import { exceedsWriteBudget } from '../host/group/write-budget.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
 import { type PeerRequests, RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { repeat, type RetryRule } from '../host/session/retries.js';

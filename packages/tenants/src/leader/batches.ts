@@ -1,6 +1,7 @@
 // How the jobs that wait for one tenant are done together.
 import { toHex } from '@flotilla/bytes';
-import { exceedsWriteBudget, okResult } from '@flotilla/cluster/internal';
+import { okResult } from '@flotilla/cluster/internal';
+import { exceedsWriteBudget } from '@flotilla/errors/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';

@@ -1,4 +1,5 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
+import { COPY_BUDGET } from '@flotilla/errors/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 
 /** A writer's earlier bytes count less by the factor e after this time (ms). */
@@ -6,8 +7,8 @@ const MEMORY_MS = 2_000;
 /** A writer may hold this part of the reserve that is still free. */
 const SHARE_OF_FREE = 1 / 4;
 const WRITERS_MAX = 4_096;
-const RETRY_AFTER_MS = 100;
-const COPY_BUDGET = 'bytes written during a copy';
+/** On a fast link, the next measurement of the copy may already have bytes to spare. */
+const RETRY_AFTER_MS = 20;
 
 /** What the log of a group may still take, as of one measurement. All are in bytes. */
 export interface Allowance {
@@ -95,11 +96,6 @@ export class WriteBudget {
     const last = this.#writers.get(name);
     return last === undefined ? 0 : last.bytes * Math.exp((last.atMs - this.#source.now()) / MEMORY_MS);
   }
-}
-
-/** Whether a `WriteBudget` has refused a write, here or on another node. */
-export function exceedsWriteBudget(error: unknown): error is FlotillaError<'Overloaded'> {
-  return isFlotillaError(error, 'Overloaded') && error.details.resource === COPY_BUDGET;
 }
 
 /** Sizes within a factor of four share a name, so a writer's large writes do not count against its small ones. */

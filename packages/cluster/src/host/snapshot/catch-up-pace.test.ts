@@ -103,14 +103,14 @@ test.for([
   { nodeMib: 1_024, snapshotMib: 10_240, sentPerSecond: 10 },
   { nodeMib: 128, snapshotMib: 300, sentPerSecond: 5 },
 ])(
-  'a transfer spreads a quarter of the budget over its whole length: %o',
+  'a transfer spreads three eighths of the budget over its whole length: %o',
   async ({ nodeMib, snapshotMib, sentPerSecond }) => {
     const { group, send, seen, run } = underLoad([], nodeMib);
     send(group, snapshotMib);
     const half = snapshotMib / sentPerSecond / 2;
     const [first, second] = [await run(half, { sentPerSecond }), await run(half - 1, { sentPerSecond })];
-    expect(first + second).toBeLessThanOrEqual(nodeMib / 4 + 1);
-    expect(second).toBeGreaterThan(nodeMib / 16);
+    expect(first + second).toBeLessThanOrEqual((3 * nodeMib) / 8 + 1);
+    expect(second).toBeGreaterThan(nodeMib / 8);
     expect(seen).toMatchObject({ isLogDropped: false, slowed: 1 });
     await run(2, { sentPerSecond });
     expect(await run(10)).toBe(100);
@@ -169,7 +169,7 @@ test('a refused write is admitted once the transfer has ended, although nothing 
   expect([budget?.refusal('user', MIB), group.requests.budget]).toEqual([undefined, undefined]);
 });
 
-test('an interrupted transfer loses its log once that has half of the planned size', async () => {
+test('an interrupted transfer loses its log once that has an eighth of the budget', async () => {
   const { group, send, interrupted, seen, run } = underLoad([], 128);
   send(group, 100);
   interrupted.add(group);
@@ -198,7 +198,7 @@ test('many peers that catch up at once share the budget', async () => {
 test('a transfer also stays within the limit on entries', async () => {
   const { group, send, run } = underLoad([], 1_024, 100);
   send(group, 100);
-  expect(await run(99, { sentPerSecond: 1 })).toBeLessThanOrEqual(26);
+  expect(await run(99, { sentPerSecond: 1 })).toBeLessThanOrEqual(38);
 });
 
 test('commands go on while a transfer is stuck, and its log is dropped at half of the budget', async () => {

@@ -13,8 +13,9 @@ const LIMIT_SHARE = 1 / 2;
  * - `planned`: the running transfers spend this much.
  * - `reserve`: the part of `planned` that the groups keep for their light writers.
  * - `brake`: from here on, the groups with the longest backlogs have no spare bytes, whatever their peers have taken.
+ * - `interrupted`: a transfer that was interrupted resumes only while its log is shorter.
  */
-const OF_LIMIT = { slack: 1 / 16, planned: 1 / 2, reserve: 1 / 8, brake: 3 / 4 };
+const OF_LIMIT = { slack: 1 / 16, planned: 3 / 4, reserve: 1 / 8, brake: 7 / 8, interrupted: 1 / 4 };
 /** Files can grow while they are sent, so at least this part of a snapshot always counts as unsent. */
 const UNSENT_SHARE_MIN = 1 / 16;
 /** The rate of commands while a peer is stuck, in bytes per ms, and how many bytes may be saved. */
@@ -109,7 +110,7 @@ export class CatchUpPace<G extends PacedGroup> {
     // An interrupted transfer limits no command. Beginning it anew is better than resuming without any budget.
     const isInterrupted =
       this.#transfers.progressOf(group).length === 0 && this.#trailing.neededAfter(group) === Infinity;
-    if (isInterrupted && own > (this.#limitBytes * OF_LIMIT.planned) / 2) return true;
+    if (isInterrupted && own > this.#limitBytes * OF_LIMIT.interrupted) return true;
     return own + sum(others) > this.#limitBytes && own >= Math.max(...others);
   }
 

@@ -10,7 +10,7 @@ import type {
   VacuumSpec,
 } from '@flotilla/tenants/internal';
 import { isSameFunction } from './code/function-text.js';
-import { digestOfOwnFiles } from './code/own-files.js';
+import { digestOfOwnFiles, type ResolvedImport } from './code/own-files.js';
 import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
@@ -35,6 +35,8 @@ export interface RunnerSettings extends EngineSettings {
   readonly functions: TenantFunctions;
   /** The URL of the module that has them too. */
   readonly module: string | undefined;
+  /** What `module` imports. If the caller knows that, no thread imports it, and the calls run on the event loop. */
+  readonly imports?: readonly ResolvedImport[] | undefined;
   /** The option of that name. */
   readonly release?: string | undefined;
   /** See `THREAD_SOURCE`. */
@@ -62,7 +64,7 @@ export class SqliteScheduler implements TenantRunner {
   #isGuarded = false;
   #timer: Timer | undefined;
 
-  constructor({ runtime, functions, threadSource, release, ...given }: RunnerSettings) {
+  constructor({ runtime, functions, threadSource, release, imports, ...given }: RunnerSettings) {
     this.#openScale = openScaleFor(runtime.memory?.());
     const settings = { ...given, openScale: this.#openScale };
     this.#runtime = runtime;
@@ -75,11 +77,12 @@ export class SqliteScheduler implements TenantRunner {
         : shareOfThreads(threadCountsFor(runtime.memory?.()?.totalBytes), settings.share);
     this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings, threads);
     this.#scratch = settings.scratch.slice(0, -1);
-    this.blocks = settings.module === undefined;
+    this.blocks = settings.module === undefined || imports !== undefined;
     const { commands, queries } = functions;
     const { migrations } = this.#engine;
     this.#functions = functions;
-    this.#origin = { name: release, module: settings.module };
+    const { module } = settings;
+    this.#origin = { name: release, module, files: module && imports && digestOfOwnFiles(module, imports) };
     this.code = {
       commands: Object.keys(commands),
       queries: Object.keys(queries),
@@ -97,7 +100,7 @@ export class SqliteScheduler implements TenantRunner {
     this.#closeUnused();
     const openMax = Math.ceil(this.#share * openTenantsMax(this.#scratch, this.#openScale));
     const { module } = this.#origin;
-    if (module === undefined) return void (this.#engine.openMax = openMax);
+    if (module === undefined || this.blocks) return void (this.#engine.openMax = openMax);
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
     const found = await this.#pool.start(openMax);
     for (const kind of ['commands', 'queries'] as const) {

@@ -14,10 +14,23 @@ export interface TemporaryParts extends Omit<Parameters<typeof keepTenants>[2], 
   readonly databases: ReadonlyMap<string, LoadedDatabase>;
 }
 
+/** The options `release` and `module` of a database, and the imports of that module as a runtime resolves them. */
+export interface DatabaseOrigin {
+  readonly release?: string | undefined;
+  readonly module?: string | undefined;
+  readonly imports?:
+    | readonly { readonly parent: string; readonly specifier: string; readonly url: string }[]
+    | undefined;
+}
+
 /** Runs tenants in temporary folders. */
 export interface TemporaryEngine {
   /** Rejects with InvalidArgument or InvalidConfig. It waits for I/O only if the migrations are in a folder. */
-  readonly loadDatabase: (code: DatabaseCode, tenantBytesMax?: number) => Promise<LoadedDatabase>;
+  readonly loadDatabase: (
+    code: DatabaseCode,
+    tenantBytesMax?: number,
+    origin?: DatabaseOrigin,
+  ) => Promise<LoadedDatabase>;
   readonly createFolder: () => TemporaryFolder;
   /** Puts together what one process of a member needs, on the files that the last one has left in the folder. */
   readonly startMember: (folder: TemporaryFolder, parts: TemporaryParts) => Promise<TemporaryMember>;

@@ -3,12 +3,13 @@ import { PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
 import type { DatabaseCode } from '../database-api.js';
 import { SqliteScheduler } from '../sqlite-scheduler.js';
 import { tenantDefinitionOf } from '../tenant-definition.js';
-import type { LoadedDatabase } from './engine-api.js';
+import type { DatabaseOrigin, LoadedDatabase } from './engine-api.js';
 
 /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
 export async function loadDatabase(
   code: DatabaseCode,
   tenantBytesMax: number = TENANT_BYTES_DEFAULT,
+  { release, module, imports = [] }: DatabaseOrigin = {},
 ): Promise<LoadedDatabase> {
   const definition = await tenantDefinitionOf(code);
   return {
@@ -19,7 +20,9 @@ export async function loadDatabase(
       const runner = new SqliteScheduler({
         ...definition,
         runtime,
-        module: undefined,
+        release,
+        module,
+        imports,
         threadSource: undefined,
         scratch: `${scratch}/`,
         pagesMax: Math.floor(tenantBytesMax / PAGE_BYTES),

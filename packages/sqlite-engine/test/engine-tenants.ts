@@ -22,8 +22,8 @@ function runAll(db: Database, statements: string[]): unknown[] {
 const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)')];
 
 /** Applies each change, as a replica would. @param isShared Whether its tenants take turns on one connection */
-export function tenantsIn(folder: string, isShared: boolean, runtime = systemRuntime, openScale = 1) {
-  const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, openScale, pagesMax: 10_000 };
+export function tenantsIn(folder: string, isShared: boolean, runtime = systemRuntime) {
+  const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
   const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, runtime);
   const records = new Map<string, RunSpec['record']>();
   const disk = nodeDisk(folder, () => Promise.resolve());

@@ -8,19 +8,19 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 const times = (count: number, text: (at: number) => string) => Array.from({ length: count }, (_, at) => text(at));
 /** On Deno, a query would be compiled in two forms. */
 const withList = (length: number): string => `DELETE FROM t WHERE id IN (${times(length, () => '?').join()})`;
-/** Each of these counts as about 450 kB. */
+/** Each of these counts as about 1.3 MB. */
 const LOADS = {
-  statements: times(200, (at) => `DELETE FROM t WHERE id = ${at}`),
-  lists: times(5, (at) => withList(500 + at)),
-  schema: times(23, (table) => `CREATE TABLE t${table} (${times(200, (at) => `column_${at} INTEGER`).join()})`),
+  statements: times(600, (at) => `DELETE FROM t WHERE id = ${at}`),
+  lists: times(15, (at) => withList(500 + at)),
+  schema: times(64, (table) => `CREATE TABLE t${table} (${times(200, (at) => `column_${at} INTEGER`).join()})`),
 };
 
-/** Its tenants get connections of their own, and 0.8 MiB more for their schemas and statements. */
-async function openTenants(openScale = 3) {
+/** Its tenants get connections of their own, and 2.4 MiB more for their schemas and statements. */
+async function openTenants() {
   const folder = await temporaryFolder();
-  const tenants = tenantsIn(folder.path, true, openScale);
+  const tenants = tenantsIn(folder.path, true);
   onTestFinished(() => (tenants[Symbol.dispose](), folder[Symbol.asyncDispose]()));
-  Object.assign(tenants.engine, { openMax: 100, share: 1 / 120 });
+  Object.assign(tenants.engine, { openMax: 100, share: 1 / 40 });
   return {
     engine: tenants.engine,
     run: (key: string, statements: string[]) => tenants.call(key, 'commands', statements, { mustMigrate: true }),
@@ -42,13 +42,6 @@ test('tenants with few statements stay open, while those with many are closed', 
   const { run, open } = await openTenants();
   for (const key of KEYS) run(key, key < 'c' ? ['SELECT 1'] : LOADS.lists);
   expect(open()).toEqual(['a', 'b', 'e', 'f']);
-});
-
-test('a member with 1 GiB keeps as many statements as one with 3 GiB', async () => {
-  const { engine, run, open } = await openTenants(1);
-  engine.share = 1 / 30;
-  for (const key of KEYS) run(key, LOADS.lists);
-  expect(open()).toEqual(KEYS);
 });
 
 test('a statement that is repeated counts once', async () => {

@@ -66,6 +66,7 @@ export type {
   ListWorkOptions,
   MachineTypes,
   QueryResult,
+  RetryWorkOptions,
   UntypedMachine,
   WorkItem,
 } from './machine/instances-api.js';

@@ -9,7 +9,7 @@ export { fetchPairs, type Pairs, READS_APPENDS, stateDecoder, type StateReader }
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';
 export { listInstances, showInstance } from './machine/listing.js';
 export { OPEN_TELEMETRY, traceIn, wasUnreadable, withTraceFallback } from './machine/open-telemetry.js';
-export { listWork, WORK_STATES, retryOrDropBy } from './machine/work.js';
+export { listWork, orderOf, WORK_STATES, retryOrDropBy } from './machine/work.js';
 export { sendCalls, standInFor } from './machine/send-calls.js';
 export { verdictNow } from './data/schema-verdict.js';
 export { liveOf } from './live/follow-store.js';

@@ -260,6 +260,20 @@ test('an operator lists failed timers, retries them all, and gets a report of a 
   });
 });
 
+test('work, retry and drop select by the name of the function', async () => {
+  const { start, connect, output } = await tenantMembers(1, 1);
+  await start(0);
+  await (await connect()).tenants.of('a').refuseSoon('a bug');
+  const hasFailed = async () => (await output('machine work --name refuse')).includes('refuse');
+  const order = async (words: string) => JSON.parse(await output(`machine ${words} --json`));
+  await until('it has failed', hasFailed);
+  expect(await output('machine work --name add')).toBe('');
+  expect(await order('drop default --name add')).toEqual({ dropped: 0 });
+  expect(await order('retry default --name refuse')).toEqual({ retried: 1 });
+  await until('it has failed again', hasFailed);
+  expect(await order('drop default --name refuse')).toEqual({ dropped: 1 });
+});
+
 test('a retry of all timers needs --force for those that have failed below level 10', async () => {
   const { start, connect, output, flotilla } = await tenantMembers(1, 1);
   await start(0, { maxClusterLevel: 9 });

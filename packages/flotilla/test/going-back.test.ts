@@ -4,7 +4,14 @@ import { KvGroups, type StorageQuota } from '@flotilla/kv';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test, vi } from 'vitest';
-import { type CommandContext, defineMachine, type Instances, type UntypedMachine } from '../src/index.js';
+import {
+  type CommandContext,
+  defineMachine,
+  type Instances,
+  type ListWorkOptions,
+  type UntypedMachine,
+  type WorkItem,
+} from '../src/index.js';
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
 
@@ -63,7 +70,7 @@ interface Scene {
   readonly app: () => Instances<UntypedMachine>;
   readonly deploy: (commands?: Functions, effects?: object) => Promise<void>;
   readonly wait: (ms: number) => Promise<void>;
-  readonly work: () => Promise<object[]>;
+  readonly work: (options?: ListWorkOptions) => Promise<WorkItem[]>;
   readonly status: () => Promise<unknown>;
   readonly events: ClusterEvent[];
   readonly cluster: LocalCluster;
@@ -99,9 +106,9 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
         cluster: cluster as never,
         deploy: (...code) => cluster.restart('n1', { machines: machinesOf(...code) }),
         wait: (ms) => delay(runtime, ms),
-        async work() {
+        async work(options) {
           const all = [];
-          for await (const item of app().listWork()) all.push(item);
+          for await (const item of app().listWork(options)) all.push(item);
           return all;
         },
         status: async () =>
@@ -258,6 +265,93 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
       expect([...(await call(app, 'notes'))].sort()).toEqual(['first', 'message by phone', 'paid 5000 JPY']);
     });
   });
+
+  /** Orders a timer, an effect with a `done`, and a message, each with a second argument. Then it deploys `OLDER`. */
+  async function orderAndGoBack({ app, deploy, wait, cluster }: Scene, charges: string[]): Promise<void> {
+    await call(app, 'later', 20_000, 'remind', 'timer', 'phone');
+    await call(app, 'do', 'effect', 'charge', [5_000, 'JPY'], { done: 'paid' });
+    await call(app, 'do', 'send', 'app', 'a', 'remind', 'message', 'phone');
+    await cluster.crash('n1');
+    await deploy(OLDER, { charge: async (amount: number) => void charges.push(`${amount} EUR`) });
+    await wait(60_000);
+  }
+  const RAN_WITHOUT = ['message by mail', 'paid 5000 EUR', 'timer by mail'];
+
+  test('deleting a parameter that was never read changes nothing', () => {
+    const unread: Functions = {
+      remind: (own: object, text: string, _channel: string) => note(own, `${text} too early`),
+      paid: (own: object, _result: unknown, amount: number, _currency: string) => note(own, `${amount} too early`),
+    };
+    const charge = (amount: number, _currency: string) => Promise.reject(new Error(`cannot charge ${amount}`));
+    return withRelease(unread, { charge }, async (scene) => {
+      const charges: string[] = [];
+      await orderAndGoBack(scene, charges);
+      expect([charges, await scene.work()]).toEqual([['5000 EUR'], []]);
+      expect([...(await call(scene.app, 'notes'))].sort()).toEqual(RAN_WITHOUT);
+    });
+  });
+
+  const withCurrency = {
+    charge: (amount: number, currency: string) => Promise.reject(new Error(`cannot charge ${amount} ${currency}`)),
+  };
+
+  test('only a forced retry runs work without its argument, and none runs a timer without its command', () =>
+    withRelease(NEWER, withCurrency, async (scene) => {
+      const { app, wait, work } = scene;
+      const charges: string[] = [];
+      await call(app, 'later', 20_000, 'digest');
+      await orderAndGoBack(scene, charges);
+      const retryAll = async (force: boolean): Promise<string[]> => {
+        const retried = [];
+        for (const { id, name } of await work()) if (await app().retryWork('a', id, { force })) retried.push(name);
+        await wait(1_000);
+        return retried.sort();
+      };
+      await retryAll(false);
+      expect([charges, await call(app, 'notes')]).toEqual([[], []]);
+      expect(await retryAll(true)).toEqual(['charge', 'remind', 'remind']);
+      expect([charges, [...(await call(app, 'notes'))].sort()]).toEqual([['5000 EUR'], RAN_WITHOUT]);
+      expect(await work()).toMatchObject([{ name: 'digest', awaitsCode: true }]);
+    }));
+
+  test('a forced retry runs a done that was set aside', () =>
+    withRelease(NEWER, withCurrency, async ({ app, deploy, wait, work }) => {
+      const id = await call(app, 'do', 'effect', 'charge', [5_000, 'JPY'], { done: 'paid' });
+      await deploy(OLDER, { charge: async (amount: number, currency: string) => `${amount} ${currency}` });
+      await wait(60_000);
+      expect(await work()).toMatchObject([{ id, name: 'paid', awaitsCode: true }]);
+      await app().retryWork('a', id, { force: true });
+      await wait(1_000);
+      expect([await call(app, 'notes'), await work()]).toEqual([['paid 5000 EUR'], []]);
+    }));
+
+  test('a forced timer keeps its id, and still needs the arguments that the code had parameters for', () =>
+    withRelease(NEWER, {}, async ({ app, deploy, wait, work }) => {
+      const id = await call(app, 'later', 20_000, 'remind', 'text', 'phone');
+      await deploy({ remind: COMMON['throws']! });
+      await wait(60_000);
+      await app().retryWork('a', id, { force: true });
+      await wait(1_000);
+      expect(await work()).toMatchObject([{ id, args: ['text'], error: { name: 'RangeError' } }]);
+      await deploy({ remind: NEWER['digest']! });
+      await app().retryWork('a', id);
+      await wait(1_000);
+      expect(await work()).toMatchObject([{ id, awaitsCode: true }]);
+      await deploy(OLDER);
+      await wait(10_000);
+      expect(await call(app, 'notes')).toEqual(['text by mail']);
+    }));
+
+  test('work is listed by the name of its function', () =>
+    withRelease({ other: COMMON['throws']! }, withCurrency, async ({ app, wait, work }) => {
+      await call(app, 'later', 0, 'throws');
+      await call(app, 'later', 0, 'other');
+      await call(app, 'do', 'effect', 'charge', [1], { attempts: 1, failed: 'other' });
+      await wait(1_000);
+      expect(await work({ name: 'throws' })).toMatchObject([{ name: 'throws' }]);
+      expect(await work({ name: 'charge', state: 'handled' })).toMatchObject([{ name: 'charge' }]);
+      expect([await work({ name: 'throws', state: 'handled' }), await work({ name: '' })]).toEqual([[], []]);
+    }));
 });
 
 test('a new version of a machine is free to drop a parameter', () => {

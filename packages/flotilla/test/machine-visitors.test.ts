@@ -148,6 +148,12 @@ test('work is listed, retried and dropped over HTTP, but not by a visitor', asyn
     denied,
   ]);
   expect(await ask('work')).toMatchObject({ items: [{ machine: 'hall', id, state: 'waiting' }], more: false });
+  expect(await ask('work?name=other')).toEqual({ items: [], more: false });
+  const forced = { method: 'POST', body: JSON.stringify({ machine: 'hall', key: 'public/http', id, force: true }) };
+  expect([await ask('work/retry', forced), await ask('work/drop', forced)]).toMatchObject([
+    { found: true },
+    { error: { code: 'InvalidArgument' } },
+  ]);
   const answers = [await ask('work/retry', order), await ask('work/drop', order), await ask('work/drop', order)];
   expect(answers).toEqual([{ found: true }, { found: true }, { found: false }]);
 });

@@ -28,6 +28,7 @@ export type {
   OpenTelemetry,
   OutboxItem,
   Page,
+  RetryWorkOptions,
   Search,
   PageOptions,
   ScheduledCommand,

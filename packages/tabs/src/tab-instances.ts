@@ -12,6 +12,7 @@ import type {
   ListWorkOptions,
   MigrateAllOptions,
   MigrationProgress,
+  RetryWorkOptions,
   Search,
   StateOf,
   WorkItem,
@@ -114,7 +115,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     return this.#readAll((instances, signal) => instances.listWork({ ...options, signal }), options?.signal);
   }
 
-  retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
+  retryWork(key: string | undefined, id: string, options?: RetryWorkOptions): Promise<boolean> {
     return this.#write((instances, signal) => instances.retryWork(key, id, { ...options, signal }), options?.signal);
   }
 

@@ -11,7 +11,7 @@ import { json, line, stdoutDrained, warn } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
 type WorkOptions = ConnectionOptions &
-  Pick<ListWorkOptions, 'state' | 'prefix'> & {
+  Pick<ListWorkOptions, 'state' | 'prefix' | 'name'> & {
     readonly timerOf?: string | true;
     readonly timers?: boolean;
     readonly force?: boolean;
@@ -22,6 +22,7 @@ type Selected = Pick<WorkItem, 'key' | 'id' | 'awaitsCode' | 'mayBeCancelled'>;
 const ORDERS_IN_FLIGHT = 64;
 
 const PREFIX_HELP = 'only of the instances whose keys begin like this';
+const NAME_HELP = 'for the effect or the command with this name';
 
 /** `flotilla machine work`, `retry` and `drop`. */
 export function workCommands(): Command[] {
@@ -31,7 +32,11 @@ export function workCommands(): Command[] {
       'retry',
       'retried',
       'run failed timers now, or effects or messages that pause, are parked, or have failed',
-    ).option('--force', 'also the timers that have failed below cluster level 10'),
+    ).option(
+      '--force',
+      'run work without the arguments for which the code has no parameter; ' +
+        'also retry the timers that have failed below cluster level 10',
+    ),
     orderCommand('drop', 'dropped', 'delete timers, or end effects or messages and run their failed commands'),
   ];
 }
@@ -46,6 +51,7 @@ function listCommand(): Command {
       new Option('--state <state>', 'only those in this state (default: all but handled)').choices(WORK_STATES),
     )
     .option('--timers', 'only the timers that have failed or are set aside')
+    .option('--name <name>', `only the work ${NAME_HELP}`)
     .option('--prefix <text>', PREFIX_HELP)
     .action((machine: string | undefined, options: WorkOptions) =>
       withClient(options, async (client) => {
@@ -65,25 +71,29 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     .argument('[id]', 'the id of one, from flotilla machine work')
     .addOption(new Option('--state <state>', 'all in this state, in place of an id').choices(states))
     .option('--timers', 'all timers that have failed or are set aside, in place of an id')
+    .option('--name <name>', `all work ${NAME_HELP}, in place of an id`)
     .option('--prefix <text>', PREFIX_HELP)
     .option('--timer-of [key]', 'the id is that of a timer of this instance, from flotilla machine work or show')
     .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
-      if ((id === undefined) === (options.state === undefined && options.timers !== true))
-        throw invalidArgument('id', 'give either an id, or --state or --timers');
-      const { timerOf } = options;
+      const { state, timers = false, name, timerOf, force = false } = options;
+      if ((id === undefined) === (state === undefined && !timers && name === undefined))
+        throw invalidArgument('id', 'give either an id, or any of --state, --timers and --name');
       if (timerOf !== undefined && id === undefined) throw invalidArgument('--timer-of', 'needs the id of a timer');
       const count = await withClient(options, async (client) => {
         const instances = client.machine(machine);
+        const orderOne = (item: Selected): Promise<boolean> =>
+          order === 'retry' ? instances.retryWork(item.key, item.id, { force }) : instances.dropWork(item.key, item.id);
         if (timerOf !== undefined)
-          return Number(await instances[`${order}Work`](timerOf === true ? undefined : timerOf, id as string));
+          return Number(await orderOne({ key: timerOf === true ? undefined : timerOf, id: id as string }));
         const items = await selected(workIn(client, machine, options), id);
-        const ready = order === 'retry' && id === undefined ? toRetry(items, options) : items;
-        return orderAll(ready, (item) => instances[`${order}Work`](item.key, item.id));
+        if (order === 'drop' || id !== undefined) return orderAll(items, orderOne);
+        return force ? forceAll(items, orderOne) : orderAll(toRetry(items), orderOne);
       });
       if (id !== undefined && count === 0) {
         const [what, where] = timerOf === undefined ? ['failed timer, effect or message', 'work'] : ['timer', 'show'];
+        const otherCause = force ? ', or the whole command of that timer is missing' : '';
         throw new NotFound(
-          `the machine "${machine}" has no ${what} "${id}" to ${order}; see flotilla machine ${where}`,
+          `the machine "${machine}" has no ${what} "${id}" to ${order}${otherCause}; see flotilla machine ${where}`,
         );
       }
       if (options.json === true) json({ [done]: count });
@@ -91,12 +101,16 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     });
 }
 
-/** Leaves out what a retry of all should not touch, and says so. */
-function toRetry(items: readonly Selected[], { force = false }: WorkOptions): readonly Selected[] {
+/** Leaves out what a retry of all should not touch without `--force`, and says so. */
+function toRetry(items: readonly Selected[]): readonly Selected[] {
   const withCode = items.filter(({ awaitsCode }) => awaitsCode !== true);
-  const safe = withCode.filter(({ mayBeCancelled }) => force || mayBeCancelled !== true);
-  if (withCode.length < items.length)
-    warn(`timers that wait for their code are not retried: ${items.length - withCode.length}`);
+  const safe = withCode.filter(({ mayBeCancelled }) => mayBeCancelled !== true);
+  if (withCode.length < items.length) {
+    warn(
+      `timers that wait for their code are not retried: ${items.length - withCode.length}. ` +
+        'If only a parameter is missing, --force runs them without that argument',
+    );
+  }
   if (safe.length < withCode.length) {
     warn(
       `timers that have failed below cluster level 10 are not retried: ${withCode.length - safe.length}. ` +
@@ -104,6 +118,18 @@ function toRetry(items: readonly Selected[], { force = false }: WorkOptions): re
     );
   }
   return safe;
+}
+
+/** Like `orderAll`. It says how many timers stay set aside. */
+async function forceAll(items: readonly Selected[], retry: (item: Selected) => Promise<boolean>): Promise<number> {
+  let left = 0;
+  const count = await orderAll(items, async (item) => {
+    const isRetried = await retry(item);
+    if (!isRetried && item.awaitsCode === true) left++;
+    return isRetried;
+  });
+  if (left > 0) warn(`timers whose whole command is missing are not retried: ${left}`);
+  return count;
 }
 
 /** Resolves to the number of items that were found. An instance takes one order at a time. */
@@ -136,9 +162,9 @@ async function selected(work: AsyncIterable<WorkItem>, only: string | undefined)
 async function* workIn(
   client: FlotillaClient,
   machine: string | undefined,
-  { state, prefix = '', timers = false }: WorkOptions,
+  { state, name, prefix = '', timers = false }: WorkOptions,
 ): AsyncIterable<WorkItem> {
-  const options = { prefix, ...(state !== undefined && { state }) };
+  const options = { prefix, ...(state !== undefined && { state }), ...(name !== undefined && { name }) };
   const work = machine === undefined ? listWork(client, undefined, options) : client.machine(machine).listWork(options);
   for await (const item of work) if (!timers || item.isCommand === true) yield item;
 }

@@ -100,6 +100,17 @@ export interface WorkItem extends OutboxItem {
 export interface ListWorkOptions extends ListInstancesOptions {
   /** Default: all but `handled`, which reads the keys of all instances, and finds the last 10 failures of each. */
   readonly state?: WorkItem['state'];
+  /** Lists only the work for the effect or the command with this name. */
+  readonly name?: string;
+}
+
+/** Options for `retryWork`. */
+export interface RetryWorkOptions extends Omit<InstanceOptions, 'consistency'> {
+  /**
+   * Lets the work run without the arguments for which the code of the leading member has no parameter. A timer whose
+   * whole command is missing stays set aside, and the call resolves to false. Default: false.
+   */
+  readonly force?: boolean;
 }
 
 /** What `show` tells of an instance. */
@@ -184,7 +195,7 @@ export interface Instances<M extends MachineTypes> {
    * Runs a failed timer now, or an effect or a message that pauses, is parked or has failed. Timers and effects keep
    * their ids, and an effect gets its `attempts` anew. Resolves to whether the item was found. No token allows it.
    */
-  retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
+  retryWork(key: string | undefined, id: string, options?: RetryWorkOptions): Promise<boolean>;
   /**
    * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already
    * counts as delivered. For work that has failed, and for a failed timer, it deletes the record with its arguments.

@@ -41,7 +41,7 @@ import { FOLLOW_RULES, listOf, searchOf } from './listings.js';
 import { migrateAll } from './migrate-all.js';
 import { removalBy } from './removal.js';
 import { patientReader } from './patient-reader.js';
-import { WORK_STATES, workOfMachine, retryOrDropBy } from './work.js';
+import { orderOf, WORK_STATES, workOfMachine, retryOrDropBy } from './work.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller extends QueryCaller {
@@ -120,11 +120,12 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
   }
 
   function retryOrDrop(name: 'retry' | 'drop'): Instances<M>['retryWork'] {
-    return async (key, id, options = {}) => {
+    return async (key, id, given = {}) => {
       const headKey = headKeyOf(key, machine);
-      checkRules(options, REMOVE_RULES);
+      checkRules(given, name === 'retry' ? { ...REMOVE_RULES, force: FLAG } : REMOVE_RULES);
+      const { force, ...options } = given;
       const outcome = await connect(options, ({ parts, caller }) =>
-        caller.order.add(headKey, callOf(name, [id]), options, retryOrDropBy(parts)),
+        caller.order.add(headKey, orderOf(name, id, force), options, retryOrDropBy(parts)),
       );
       return settle(outcome) === true;
     };
@@ -180,7 +181,7 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       return migrateAll((await connected(options)).parts, machine, options);
     },
     listWork(options = {}) {
-      checkRules(options, { ...LIST_RULES, state: oneOf(...WORK_STATES) });
+      checkRules(options, { ...LIST_RULES, state: oneOf(...WORK_STATES), name: TEXT });
       return {
         async *[Symbol.asyncIterator]() {
           const { parts } = await connected(options);

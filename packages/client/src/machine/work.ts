@@ -3,6 +3,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
 import {
   ANY_VERSION,
+  type Call,
   DEFAULT_MACHINE,
   encodeBatch,
   instanceOfHead,
@@ -12,6 +13,7 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import {
+  callOf,
   decodeValue,
   END_SUFFIX,
   FAILED_PREFIX,
@@ -41,7 +43,7 @@ export async function* listWork(
 ): AsyncGenerator<WorkItem, void> {
   yield* workOfMachine(client, machine ?? DEFAULT_MACHINE, options);
   if (machine !== undefined) return;
-  const { state: _state, prefix: _prefix, ...call } = options;
+  const { state: _state, prefix: _prefix, name: _name, ...call } = options;
   for await (const name of namedMachines(client, call)) yield* workOfMachine(client, name, options);
 }
 
@@ -62,10 +64,19 @@ async function* namedMachines(client: Keyspace, options: InstanceOptions): Async
 export async function* workOfMachine(
   client: Keyspace,
   machine: string,
-  { state: wanted, prefix, ...options }: ListWorkOptions,
+  { state, prefix, name, ...options }: ListWorkOptions,
 ): AsyncGenerator<WorkItem, void> {
   const heads = instancesPrefix(machine, prefix);
-  if (wanted === 'handled') return yield* handledWork(client, heads, options);
+  for await (const item of (state === 'handled' ? handledWork : workInMailboxes)(client, heads, options)) {
+    if (item.state === (state ?? item.state) && item.name === (name ?? item.name)) yield item;
+  }
+}
+
+async function* workInMailboxes(
+  client: Keyspace,
+  heads: string,
+  options: InstanceOptions,
+): AsyncGenerator<WorkItem, void> {
   for await (const pair of client.scan({ prefix: keyWithSuffix(heads, MAILBOX) }, readOptionsOf(options))) {
     const key = pair.keyText().replace(MAILBOX, '');
     const headEnd = key.indexOf('}') + 1;
@@ -74,7 +85,7 @@ export async function* workOfMachine(
     const item = suffix.startsWith(RECEIPT_PREFIX) ? undefined : intactOutboxItem(pair.value);
     if (instance === undefined || item === undefined) continue;
     const state = suffix.startsWith(FAILED_PREFIX) ? 'failed' : item.parked ? 'parked' : 'waiting';
-    if (state === (wanted ?? state)) yield { ...instance, state, ...publicItemOf(item) };
+    yield { ...instance, state, ...publicItemOf(item) };
   }
 }
 
@@ -92,6 +103,11 @@ async function* handledWork(
       if (item.failed !== undefined) yield { ...instance, state: 'handled', ...item };
     }
   }
+}
+
+/** The call for `retryOrDropBy`. */
+export function orderOf(order: 'retry' | 'drop', id: string, force: boolean = false): Call {
+  return callOf(order, force ? [id, true] : [id]);
 }
 
 /** Takes one order to retry or drop an item to the leader of its instance. */

@@ -1,6 +1,13 @@
-import { callerPartsOf, ClientCaller, listWork, WORK_STATES, retryOrDropBy } from '@flotilla/client/internal/machine';
+import {
+  callerPartsOf,
+  ClientCaller,
+  listWork,
+  orderOf,
+  WORK_STATES,
+  retryOrDropBy,
+} from '@flotilla/client/internal/machine';
 import { headKeyOf } from '@flotilla/protocol/internal';
-import { callOf, jsonFormOf, settle, sizeOf } from '@flotilla/machine-format/internal';
+import { jsonFormOf, settle, sizeOf } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { type Route, route } from '../route.js';
@@ -22,6 +29,9 @@ const ITEM = v.looseObject({
   failures: integer(0),
 });
 
+const ORDER = { ...INSTANCE, id: described(NOT_EMPTY, 'As in the list.') };
+const FORCE = optional(v.boolean(), 'Lets the work run without the arguments for which the code has no parameter.');
+
 export const WORK_ROUTES: readonly Route[] = [
   route({
     id: 'work',
@@ -32,13 +42,14 @@ export const WORK_ROUTES: readonly Route[] = [
       machine: optional(MACHINE, 'Default: all machines.'),
       state: optional(v.picklist(WORK_STATES), 'Default: all but handled.'),
       prefix: optional(v.string(), 'Only the instances whose keys begin with this.'),
+      name: optional(v.string(), 'Only the work for the effect or the command with this name.'),
       limit: optional(integer(1, ITEMS_MAX), `Default: ${ITEMS}.`),
     }),
     answer: v.object({ items: v.array(ITEM), more: v.boolean() }),
-    async run({ request: { signal }, visitor, input: { machine, state, prefix, limit = ITEMS } }) {
+    async run({ request: { signal }, visitor, input: { machine, state, prefix, name, limit = ITEMS } }) {
       const items = [];
       let bytes = 0;
-      for await (const item of listWork(visitor.client, machine, given({ state, prefix, signal }))) {
+      for await (const item of listWork(visitor.client, machine, given({ state, prefix, name, signal }))) {
         if (items.length === limit || bytes >= BYTES_MAX) return jsonReply({ items, more: true });
         items.push(jsonFormOf({ ...item, key: item.key ?? null }));
         bytes += sizeOf(item);
@@ -63,15 +74,16 @@ function orderRoute(order: 'retry' | 'drop', summary: string): Route {
     path: `/v1/work/${order}`,
     summary,
     input: v.object({}),
-    body: v.strictObject({ ...INSTANCE, id: described(NOT_EMPTY, 'As in the list.') }),
+    body: order === 'retry' ? v.strictObject({ ...ORDER, force: FORCE }) : v.strictObject(ORDER),
     answer: v.object({ found: v.boolean() }),
     writes: 'once',
     keys: (_, { machine, key }) => headKeyOf(key, machine),
-    async run({ visitor, body: { machine, key, id } }) {
+    async run({ visitor, body }) {
+      const { machine, key, id } = body;
       const parts = callerPartsOf(visitor.client);
       const outcome = await new ClientCaller(parts).order.add(
         headKeyOf(key, machine),
-        callOf(order, [id]),
+        orderOf(order, id, 'force' in body && body.force === true),
         {},
         retryOrDropBy(parts),
       );

@@ -84,8 +84,9 @@ export interface StoredOutboxItem extends OutboxItem {
   /** With `isCommand`. See `CommandContext.resultLost`. */
   readonly resultLost?: boolean;
   /**
-   * How many of the arguments had a parameter in the code that ordered the work. Code with fewer parameters must not
-   * run it. The other two say that of its `done` and `failed`. All are missing from release 0.9 and earlier.
+   * How many of the arguments the code that ordered the work would have read. Code with fewer parameters must not run
+   * it. The other two say that of its `done` and `failed`. Release 0.10 also counted the parameters that are never
+   * read, and earlier releases noted nothing.
    */
   readonly argumentsTaken?: number | undefined;
   readonly takenByDone?: number;

@@ -289,8 +289,10 @@ export class TenantWork {
 
   /** Retries or drops an item for an operator. The result tells whether it was found. */
   retryOrDrop(tenant: StoredInstance, call: Call): WorkChange<boolean> {
-    const [carryOut, nowMs] = [retryOrDropOf(call), this.#parts.clock.nowMs()];
-    return this.editorOf(tenant)((outbox) => carryOut({ outbox, nowMs, newId: this.#newItemId }));
+    const carryOut = retryOrDropOf(call);
+    const { clock, machines } = this.#parts;
+    const parts = { machine: tenant.address.machine, machines, nowMs: clock.nowMs(), newId: this.#newItemId };
+    return this.editorOf(tenant)((outbox) => carryOut({ ...parts, outbox }));
   }
 
   #workOf(changes: PendingChanges): Uint8Array | undefined {

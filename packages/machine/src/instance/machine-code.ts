@@ -20,10 +20,11 @@ import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
 import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
 import type { IndexFailure } from '../indexes/index-failure.js';
+import { effectAmong } from '../outbox/effect-version.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
 import { hasNewTime } from './generated-fields.js';
-import { missingParameter, parametersOfCommand } from './parameters.js';
+import { missingParameter, type ParameterCounts, parametersOfCommand } from './parameters.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
@@ -133,15 +134,25 @@ export class MachineCode {
     if (version < this.oldestVersion || version > this.version) return undefined;
     const what = `the command ${shown(name)}`;
     if (!this.has('commands', version, name)) return `${what} is not in the code of the leading member`;
-    return writtenIn < version ? undefined : missingParameter(what, this.parametersOf(name, version), argumentsTaken);
+    if (writtenIn < version) return undefined;
+    return missingParameter(what, this.parametersOf(name, version).declared, argumentsTaken);
   }
 
   /** The most parameters that a command has in any version up to one. */
-  parametersOf(command: string, upTo: number = this.version): number {
+  parametersOf(command: string, upTo: number = this.version): ParameterCounts {
     const counts = this.#versions
       .filter(({ machine }) => machine.version <= upTo && Object.hasOwn(machine.commands, command))
       .map(({ machine }) => parametersOfCommand(machine.commands[command] as object));
-    return Math.max(0, ...counts);
+    return {
+      declared: Math.max(0, ...counts.map(({ declared }) => declared)),
+      read: Math.max(0, ...counts.map(({ read }) => read)),
+    };
+  }
+
+  /** See `FoundEffect.parameters`. Undefined if this code lacks the effect. */
+  declaredByEffect(effect: string, orderedIn: number = this.version): number | undefined {
+    const versions = this.#versions.map(({ machine }) => machine);
+    return effectAmong(versions, effect, orderedIn)?.parameters;
   }
 
   hasInAnyVersion(command: string): boolean {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { argumentsTaken, parametersInText } from './parameters.js';
+import { argumentsTaken, countsInText, parametersInText } from './parameters.js';
 
 test.each<[string, number]>([
   ['() => 1', 0],
@@ -15,6 +15,33 @@ test.each<[string, number]>([
   ['function () { [native code] }', Infinity],
 ])('%s takes %d arguments', (text, count) => {
   expect(parametersInText(text)).toBe(count);
+});
+
+test.each<[string, number]>([
+  ['(a, b) => a', 1],
+  ['(a, b) => b', 2],
+  ['async a => 1', 0],
+  ['a => a', 1],
+  ['daily(a, b,) { /* b */ a.b("b", `b`, a?.b, { b: 1, c: 2, b: 3 }) }', 1],
+  ['(a, unused) => a / 2', 1],
+  ['(a, b) => ({ b })', 2],
+  ['(a, b) => ({ [b]: 1 })', 2],
+  ['(a, b) => [...b]', 2],
+  ['(a, b) => a ? b : 1', 2],
+  ['(a, b) => `${b}`', 2],
+  ['(a, b) => { switch (a) { case 1, b: } }', 2],
+  ['(a, b) => a.map((b) => 1)', 2],
+  ['(a = () => b, b) => 1', 2],
+  ['(a, b = 1) => a', 2],
+  ['(a, { b }) => a', 2],
+  ['(a, []) => a', 2],
+  ['(a, b) => eval(a)', 2],
+  ['(a, b) => \\u0062', 2],
+  ['(a, b) => { a = function () {} / b / 2 }', 2],
+  ['function (a, b) { return arguments[1] }', Infinity],
+  ['(a, ...b) => a', Infinity],
+])('%s may read %d arguments', (text, read) => {
+  expect(countsInText(text)).toEqual({ declared: parametersInText(text), read });
 });
 
 test('an argument is taken if it has a parameter, and is not left out', () => {

@@ -1,32 +1,59 @@
 // JavaScript drops an argument for which a function has no parameter. After a release is taken back, its work would
-// lose its new arguments in silence. So each timer, effect and message notes how many its function has taken.
+// lose its new arguments in silence. So each timer, effect and message notes how many its function would have read.
 // This file is in every page that runs a machine, so it uses a tokenizer, and not a whole parser.
 import jsTokens, { type Token } from 'js-tokens';
 
-const KNOWN = new WeakMap<object, number>();
+/** The parameters of a function. Both numbers are Infinity if it may take any number of arguments. */
+export interface ParameterCounts {
+  readonly declared: number;
+  /** Up to the last parameter that the function may read. */
+  readonly read: number;
+}
+
+const KNOWN = new WeakMap<object, ParameterCounts>();
 const LAYOUT = /^(?:WhiteSpace|LineTerminatorSequence)$|Comment$/;
 const NATIVE = /\{\s*\[native code\]\s*\}\s*$/;
 
 /** Unlike a function's `length`, it counts those with defaults. Infinity if the function may take any number. */
 export function parametersInText(text: string): number {
-  const tokens = [...jsTokens(text)].filter(({ type }) => !LAYOUT.test(type));
-  if (NATIVE.test(text) || tokens.some(({ value }) => value === 'arguments')) return Infinity;
-  let [depth, count, isInList, beginsParameter] = [0, 0, false, true];
-  for (const token of tokens) {
+  return parameterListOf(text, tokensOf(text))?.length ?? Infinity;
+}
+
+/** Only a plain name can be unread: a default may have side effects, and a pattern may throw. */
+export function countsInText(text: string): ParameterCounts {
+  const tokens = tokensOf(text);
+  const list = parameterListOf(text, tokens);
+  if (list === undefined) return { declared: Infinity, read: Infinity };
+  const isRead = ([name, ...others]: readonly Token[]): boolean =>
+    name === undefined || others.length > 0 || mayRead(text, tokens, name);
+  return { declared: list.length, read: list.findLastIndex(isRead) + 1 };
+}
+
+function tokensOf(text: string): readonly Token[] {
+  return [...jsTokens(text)].filter(({ type }) => !LAYOUT.test(type));
+}
+
+/** The tokens of each parameter. Undefined if the function may take any number. */
+function parameterListOf(text: string, tokens: readonly Token[]): readonly (readonly Token[])[] | undefined {
+  if (NATIVE.test(text) || tokens.some(({ value }) => value === 'arguments')) return undefined;
+  const list: Token[][] = [];
+  let [depth, isInList, beginsParameter] = [0, false, true];
+  for (const [at, token] of tokens.entries()) {
     const { value } = token;
     // An arrow before any list follows a single parameter.
-    if (depth === 0 && value === '=>') return 1;
+    if (depth === 0 && value === '=>') return [tokens.slice(at - 1, at)];
     if (depth === 1 && isInList) {
-      if (value === ')') return count;
-      if (value === '...' && beginsParameter) return Infinity;
-      if (beginsParameter) count++;
+      if (value === ')') return list;
+      if (value === '...' && beginsParameter) return undefined;
+      if (beginsParameter) list.push([]);
       beginsParameter = value === ',';
     }
+    if (!beginsParameter) list.at(-1)?.push(token);
     // The computed name of a method may have brackets before the list.
     isInList ||= depth === 0 && value === '(';
     depth += nestingOf(token);
   }
-  return Infinity;
+  return undefined;
 }
 
 function nestingOf({ type, value }: Token): number {
@@ -34,16 +61,34 @@ function nestingOf({ type, value }: Token): number {
   return type === 'TemplateTail' || [')', ']', '}'].includes(value) ? -1 : 0;
 }
 
-/** How many arguments an effect takes. */
-export function parametersOfEffect(effect: object): number {
-  let count = KNOWN.get(effect);
-  if (count === undefined) KNOWN.set(effect, (count = parametersInText(Function.prototype.toString.call(effect))));
-  return count;
+/** Any other variable with the parameter's name counts as a read, since tokens do not show scopes. */
+function mayRead(text: string, tokens: readonly Token[], parameter: Token): boolean {
+  const name = parameter.value;
+  // `eval` can read any variable, and an escape can spell any name.
+  if (tokens.some(({ type, value }) => type === 'IdentifierName' && /^eval$|\\/.test(value))) return true;
+  // A tokenizer can mistake a division for a regular expression, or the reverse, and then code for a string.
+  if (tokens.some(({ value }) => value.startsWith('/'))) return text.split(name).length > 2;
+  return tokens.some((token, at) => token.value === name && token !== parameter && !isProperty(tokens, at));
 }
 
-/** How many arguments a command takes after the state. */
-export function parametersOfCommand(command: object): number {
-  return Math.max(0, parametersOfEffect(command) - 1);
+/** Whether a name is that of a property, as in `row.name` or `{ name: 1 }`. */
+function isProperty(tokens: readonly Token[], at: number): boolean {
+  const [before, after] = [tokens[at - 1]?.value, tokens[at + 1]?.value];
+  if (before === '.' || before === '?.') return true;
+  // `case 1, name:` looks like a key, and reads the variable.
+  return after === ':' && (before === '{' || (before === ',' && !tokens.some(({ value }) => value === 'case')));
+}
+
+export function parametersOfEffect(effect: object): ParameterCounts {
+  let counts = KNOWN.get(effect);
+  if (counts === undefined) KNOWN.set(effect, (counts = countsInText(Function.prototype.toString.call(effect))));
+  return counts;
+}
+
+/** The parameters of a command after the state. */
+export function parametersOfCommand(command: object): ParameterCounts {
+  const { declared, read } = parametersOfEffect(command);
+  return { declared: Math.max(0, declared - 1), read: Math.max(0, read - 1) };
 }
 
 /** How many of the arguments reach a parameter. Those at the end that are undefined do not count. */

@@ -68,7 +68,8 @@ export function runContext(
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
         const taken =
-          circumstances.takenByNextTimer?.() ?? argumentsTaken(parametersOfCommand(commands[command] as object), args);
+          circumstances.takenByNextTimer?.() ??
+          argumentsTaken(parametersOfCommand(commands[command] as object).read, args);
         const atMs = Math.max(now, msOf(at, now));
         return changes.set(atMs, storedCallOf(command, args), { version, argumentsTaken: taken });
       }),

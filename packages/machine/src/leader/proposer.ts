@@ -92,20 +92,24 @@ export class Proposer {
     // The group refuses this proposal, and names its leader.
     if (!request.isLeader()) return skip();
     const store = request.store();
-    const run = this.#withoutCode(batch) ?? this.#commands(group, store, address, batch);
+    const run = this.#withoutCode(address, batch) ?? this.#commands(group, store, address, batch);
     // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
     if (session !== undefined && batch.wantsBareOutcome !== true && this.#recent.isRepeat(session)) return skip();
     yield* this.#entries.forRequest(request, store, address, run, forCaller);
   }
 
   /** The change for a removal, or for an operator's retry or drop. No grant of a token allows these. */
-  #withoutCode({ calls, caller, question, attempt }: ReceivedBatch): Change<Reply> | undefined {
+  #withoutCode(
+    { machine }: InstanceAddress,
+    { calls, caller, question, attempt }: ReceivedBatch,
+  ): Change<Reply> | undefined {
     const call = calls[0] as Call;
     if (caller !== undefined || attempt !== undefined) return undefined;
     if (question !== 'work')
       return call.name === REMOVAL.name ? (pipeline) => removal(this.#outboxOf(pipeline).changes) : undefined;
     const carryOut = retryOrDropOf(call);
-    const parts = { nowMs: this.#parts.clock.nowMs(), newId: this.#newItemId };
+    const { clock, machines } = this.#parts;
+    const parts = { machine, machines, nowMs: clock.nowMs(), newId: this.#newItemId };
     const outboxOf = this.#outboxOf;
     return function* (pipeline) {
       const outbox = outboxOf(pipeline);

@@ -11,13 +11,14 @@ import { isDatabase } from '../databases/database.js';
 import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import { missingParameter, parametersOfEffect } from '../instance/parameters.js';
+import { missingParameter } from '../instance/parameters.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
 import { storedResultOf } from './effect-result.js';
+import { effectAmong } from './effect-version.js';
 import type { FailurePrinter } from './failure-printer.js';
 import { type Methods, OwnInstance, type OwnInstanceParts } from './own-instance.js';
 import type { StoredItem } from './proposed-outbox.js';
@@ -56,23 +57,16 @@ export class EffectCode {
     this.#standIns = standIns;
   }
 
-  /**
-   * The effect of a version, or of the nearest one that still has it; or else what the code lacks. Code that is older
-   * than the version would misread the arguments. A new version is free to drop a parameter.
-   */
+  /** The function for an effect that a version has ordered, or else what the code lacks. */
   find(machine: string, item: StoredOutboxItem, version: number): Effect | string {
     const { name } = item;
     const newest = this.#parts.machines.get(machine);
-    const versions = newest === undefined || newest.version < version ? [] : versionsOf(newest);
-    const having = versions.filter(({ effects = {} }) => Object.hasOwn(effects, name));
-    const nearest = having.find((each) => each.version >= version) ?? having.at(-1);
-    if (nearest === undefined)
+    const found = newest && effectAmong(versionsOf(newest), name, version);
+    if (found === undefined)
       return `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}`;
-    const effect = nearest.effects?.[name] as Effect;
-    const parameters = nearest.version > version ? Infinity : parametersOfEffect(effect);
     return (
-      missingParameter(`the effect ${shown(name)}`, parameters, item.argumentsTaken) ??
-      (Object.hasOwn(this.#standIns, name) ? (this.#standIns[name] as Effect) : effect)
+      missingParameter(`the effect ${shown(name)}`, found.parameters, item.argumentsTaken) ??
+      ((Object.hasOwn(this.#standIns, name) ? this.#standIns[name] : found.run) as Effect)
     );
   }
 

@@ -53,7 +53,7 @@ export interface Post {
   readonly newId: () => string;
   /** @throws {FlotillaError} InvalidArgument if the members are known to lack the machine or its command */
   readonly checkReceiver: (machine: string, command: string, key: string | undefined) => void;
-  /** Those of a receiver's command in this member's code; 0 if it lacks the machine. */
+  /** The parameters that a receiver's command reads in this member's code; 0 if it lacks the machine. */
   readonly parametersOf?: (machine: string, command: string) => number;
   /** See `StoredOutboxItem.runner`. */
   readonly runner?: () => string;
@@ -111,7 +111,7 @@ export class Outgoing {
       timeoutMs,
       ...(concurrency !== undefined && { concurrency }),
     };
-    const parameters = parametersOfEffect(this.#machine.effects?.[name] as object);
+    const parameters = parametersOfEffect(this.#machine.effects?.[name] as object).read;
     this.#effects.set(id, this.#add(EFFECT_PREFIX + itemName(now, id, this.count), item, parameters));
     return id;
   }
@@ -137,7 +137,7 @@ export class Outgoing {
     return id;
   }
 
-  /** Returns the suffixes of the item's keys. @param parameters Those of the function that is to run it */
+  /** Returns the suffixes of the item's keys. @param parameters Those that its function reads */
   #add(suffix: string, item: NewItem, parameters: number): readonly string[] {
     for (const option of ['done', 'failed'] as const) {
       if (item[option] !== undefined) checkName(option, item[option], this.#machine.commands);
@@ -169,7 +169,7 @@ export class Outgoing {
     const takenBy = (command: string | undefined): number =>
       command === undefined
         ? 0
-        : argumentsTaken(parametersOfCommand(this.#machine.commands[command] as object), [undefined, ...args]);
+        : argumentsTaken(parametersOfCommand(this.#machine.commands[command] as object).read, [undefined, ...args]);
     const [own, takenByDone, takenByFailed] = [argumentsTaken(parameters, args), takenBy(done), takenBy(failed)];
     return {
       ...(own > 0 && { argumentsTaken: own }),

@@ -4,31 +4,38 @@ import type { Call } from '@flotilla/protocol/internal';
 import { encodeChecked, FAILED_PREFIX, type Failure, workOfTimer } from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
 import { NO_RUNNER, withOutcome } from './effect-item.js';
+import { type CodeOfWork, forced, lacksCommand } from './forced-work.js';
 import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
 import type { ProposedOutbox, StoredItem } from './proposed-outbox.js';
 
 /** What `failed` gets for an item that an operator has dropped. */
 export const DROPPED: Failure = { name: 'DroppedError', message: 'an operator has dropped it' };
 
-interface EditParts {
+interface EditParts extends CodeOfWork {
   readonly outbox: ProposedOutbox;
   readonly nowMs: number;
   readonly newId: () => string;
 }
 
 /**
- * Reads a call with the question `work`. Its function returns whether the item was found.
+ * Reads a call with the question `work`. Its function returns whether the item was found. A forced retry leaves
+ * out a timer whose whole command is missing. Release 0.10 ignores `force`, so the work goes on waiting there.
  *
  * @throws {FlotillaError} InvalidArgument
  */
 export function retryOrDropOf(call: Call): (parts: EditParts) => boolean {
-  const [id] = argumentsOf(call, undefined);
+  const [id, force] = argumentsOf(call, undefined);
   if (call.name !== 'retry' && call.name !== 'drop') throw badArgument('name', 'be retry or drop', call.name);
   if (typeof id !== 'string') throw badArgument('id', 'be the id of a timer, an effect or a message', id);
   return (parts) => {
     const found = parts.outbox.find(id);
     if (found === undefined && call.name === 'drop' && dropWaitingTimer(parts.outbox, id)) return true;
-    if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
+    if (found !== undefined) {
+      if (call.name === 'drop') drop(parts, found);
+      else if (force !== true) retry(parts, found);
+      else if (lacksCommand(found.item, parts)) return false;
+      else retry(parts, { ...found, item: forced(found.item, parts) });
+    }
     const isWaiting = found !== undefined && !found.suffix.startsWith(FAILED_PREFIX);
     // No listing shows the record of work that was retried, so nobody would drop its arguments.
     const endsRecord = !isWaiting && (call.name === 'drop' || found !== undefined);

@@ -78,7 +78,7 @@ export class MachineTable {
 
   /** See `Post.parametersOf`. */
   parametersOf(machine: string, command: string): number {
-    return this.#codes.get(machine)?.parametersOf(command) ?? 0;
+    return this.#codes.get(machine)?.parametersOf(command).read ?? 0;
   }
 
   /** Whether this member has the code for a timer. */

@@ -17,13 +17,20 @@ import type { Put } from '../instance/change-entry.js';
 import type { NeededCommand } from '../instance/machine-code.js';
 import { itemName } from '../outbox/outgoing.js';
 
-export function neededBy(timerId: string, { name }: Call): NeededCommand {
-  return { name, version: versionOfTimer(timerId), argumentsTaken: takenByTimer(timerId) };
+export function neededBy(timerId: string, call: Call): NeededCommand {
+  return { name: call.name, version: versionOfTimer(timerId), argumentsTaken: argumentsNeededBy(timerId, call) };
+}
+
+/** After a forced retry, a timer has fewer arguments than its id notes. */
+function argumentsNeededBy(timerId: string, { args }: Call): number {
+  const noted = takenByTimer(timerId);
+  return noted === 0 ? 0 : Math.min(noted, (decodeValue(args) as unknown[]).length);
 }
 
 /** The item for a timer. That of a `done` or `failed` has the id of its effect or message. */
-export function itemOfTimer(timerId: string, { name, args }: Call, error: Failure, nowMs: number): StoredOutboxItem {
-  const argumentsTaken = takenByTimer(timerId);
+export function itemOfTimer(timerId: string, call: Call, error: Failure, nowMs: number): StoredOutboxItem {
+  const { name, args } = call;
+  const argumentsTaken = argumentsNeededBy(timerId, call);
   return {
     ...(workOfTimer(timerId) ?? { id: timerId, dueAtMs: timeOfTimer(timerId), isMarked: true }),
     name,

@@ -29,6 +29,8 @@ import { ClientCaller } from './machine/client-caller.js';
 import type { Instances, MachineTypes, UntypedMachine } from './machine/instances-api.js';
 import { instancesFrom } from './machine/instances.js';
 import type { Tenants, TenantTypes } from './machine/tenants-api.js';
+import { releasesOf } from './releases/cluster-releases.js';
+import type { Releases } from './releases/releases-api.js';
 import { RequestEngine } from './request/request-engine.js';
 
 /**
@@ -155,6 +157,11 @@ export class FlotillaClient extends ScopedClient {
   /** Lists and drops named keyspaces. */
   get keyspaces(): Keyspaces {
     return this.core.services.named;
+  }
+
+  /** Holds the next release of the cluster's databases to some groups, and promotes or withdraws a release. */
+  get releases(): Releases {
+    return releasesOf({ ...this.#parts, client: this });
   }
 
   /** The groups and their vShards, which a backup stores beside the data. */

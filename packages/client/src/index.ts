@@ -40,6 +40,7 @@ export type { UpdateOptions } from './data/update.js';
 export type { ExportCounts, ExportLinesOptions, ImportCounts, ImportLinesOptions } from './json-lines/lines-api.js';
 export type { ImportSource } from './json-lines/read-source.js';
 export type { Keyspace } from './core/scoped-client.js';
+export type { Releases, RolloutState } from './releases/releases-api.js';
 export type { KeyspaceInfo, Keyspaces } from './keyspace/keyspace-api.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export { lazyStore } from './live/lazy-store.js';

@@ -43,6 +43,7 @@ describe('a named keyspace', () => {
         exportReplica: 0,
         keyspace: 0,
         keyspaces: 0,
+        releases: 0,
         machine: 0,
       };
       const members = [FlotillaClient, ScopedClient]

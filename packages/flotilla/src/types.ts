@@ -35,6 +35,8 @@ export type {
   KeySelector,
   KeyspaceInfo,
   Keyspaces,
+  Releases,
+  RolloutState,
   LeaseInfo,
   LeaseOptions,
   Leases,

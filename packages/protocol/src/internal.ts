@@ -258,3 +258,4 @@ export type {
   PointChoice,
   RestoreProgress,
 } from './backup-points.js';
+export * from './rollout-record.js';

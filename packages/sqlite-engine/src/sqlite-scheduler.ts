@@ -10,7 +10,7 @@ import type {
   VacuumSpec,
 } from '@flotilla/tenants/internal';
 import { isSameFunction } from './code/function-text.js';
-import { digestOfOwnFiles, type ResolvedImport } from './code/own-files.js';
+import { ownFilesOf, type ResolvedImport } from './code/own-files.js';
 import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
@@ -82,7 +82,11 @@ export class SqliteScheduler implements TenantRunner {
     const { migrations } = this.#engine;
     this.#functions = functions;
     const { module } = settings;
-    this.#origin = { name: release, module, files: module && imports && digestOfOwnFiles(module, imports) };
+    this.#origin = {
+      name: release,
+      module,
+      files: module === undefined ? undefined : imports && ownFilesOf(module, imports),
+    };
     this.code = {
       commands: Object.keys(commands),
       queries: Object.keys(queries),
@@ -115,7 +119,7 @@ export class SqliteScheduler implements TenantRunner {
           );
       }
     }
-    const origin = { ...this.#origin, files: digestOfOwnFiles(module, found.imports) };
+    const origin = { ...this.#origin, files: ownFilesOf(module, found.imports) };
     this.code = { ...this.code, release: releaseOf(this.#engine.migrations.own, this.#functions, origin) };
   }
 

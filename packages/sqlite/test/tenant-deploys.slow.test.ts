@@ -214,7 +214,7 @@ test('the option release tells members apart, and stopping the last new member r
   expect(await Promise.all(KEYS.map((key) => tenants.of(key, PATIENT).add('a')))).toEqual(KEYS.map(() => 1));
 });
 
-test('where no replica has the release, a deploy of the same code with a new column refuses no call', async () => {
+test('where no replica has the release, a deploy with a new column refuses no call that was made before', async () => {
   const commands = { ...NOTES.commands, add: (db: Database, ...args: [unknown]) => NOTES.commands.add(db, ...args) };
   const { members, start } = await tenantCluster(2, { commands, release: 'v1', replicationFactor: 1 });
   const { node } = members[0]!;
@@ -223,7 +223,7 @@ test('where no replica has the release, a deploy of the same code with a new col
     () => new Set([...node.routing().groups].flatMap(([id, { voters }]) => (id === 0 ? [] : voters))).size === 2,
     PATIENT,
   );
-  await members[0]!.of('first', PATIENT).fill(1);
+  await add(members[0]!, 'first', ['a']);
   const renewed = await start(1, { migrations: [FIRST, PHONE] });
   await renewed.ready();
   expect(await Promise.all(KEYS.map((key) => add(renewed, key, ['a'])))).toEqual(KEYS.map(() => 1));

@@ -42,7 +42,7 @@ export {
   type MigrationScript,
   type Release,
   ANY_PARAMETERS,
-  RELEASE_IDS_FROM,
+  type ReleaseFile,
   wordsOf,
 } from './deploys/release.js';
 

@@ -2,7 +2,7 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { damageEvent, hasDatabases, type MemberServices, reportEvent, servicesOf } from '@flotilla/cluster/internal';
 import { addressOf } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
+import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { sha256 } from '@noble/hashes/sha2.js';
 import type { Sha256 } from './backup/page-hashes.js';
@@ -11,6 +11,7 @@ import { DatabaseRequests } from './deploys/database-requests.js';
 import { FirstDatabase } from './deploys/first-database.js';
 import { JointVerdict } from './deploys/joint-verdict.js';
 import type { ClientSource } from './deploys/release-check.js';
+import { Rollout } from './deploys/rollout.js';
 import { checkTenantKey, databaseOf } from './format/tenant-record.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
 import { CopySource } from './healing/copy-source.js';
@@ -49,6 +50,7 @@ export class MemberTenants {
   readonly member: TenantMember;
   readonly databases: ReadonlyMap<string, ServedDatabase>;
   readonly first: FirstDatabase;
+  readonly rollout: Rollout;
   readonly mending: Mending;
   readonly space: FreeSpace;
   readonly proposer: ChangeProposer;
@@ -76,7 +78,11 @@ export class MemberTenants {
     const space = (this.space = new FreeSpace(member));
     this.proposer = new ChangeProposer(member, space);
     const usage = (this.usage = new TenantUsage(member));
+    const rollout = (this.rollout = new Rollout(member, (id) =>
+      [...this.databases.values()].flatMap(({ deploys }) => deploys.releaseOf(id) ?? []),
+    ));
     const shared = {
+      rollout,
       all: () => this.databases.values(),
       mending,
       space,
@@ -97,7 +103,12 @@ export class MemberTenants {
       const address = { group: request.group, key: checkTenantKey(userKey, machine) };
       return (this.databases.get(machine) as ServedDatabase).requests.runFollowed(request, address, batch);
     });
-    this.#fitness = new LeaderFitness(member, space, [...this.databases.values()]);
+    this.#fitness = new LeaderFitness(member, { space, rollout }, [...this.databases.values()]);
+    rollout.onChange(() => {
+      if (rollout.record.version === 0) return;
+      void rollout.keepUp();
+      this.#fitness.check();
+    });
     this.#serveCopies();
     replicas.bases.start(node, (group) => replicas.find(group)?.base ?? 0);
     this.#unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
@@ -117,6 +128,19 @@ export class MemberTenants {
     await Promise.all(
       [...this.databases.values()].map((database) => database.checkRelease(this.#options.client, joint)),
     );
+  }
+
+  /** Resolves once its release is neither held nor withdrawn. Rejects with the reason of the signal. */
+  async whenStable(signal?: AbortSignal): Promise<void> {
+    const { rollout, member } = this;
+    const ended = signal === undefined ? member.signal : AbortSignal.any([signal, member.signal]);
+    while (rollout.standingOf() !== 'stable') {
+      ended.throwIfAborted();
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const ends = [rollout.onChange(resolve), onAbort(ended, resolve)];
+      await promise;
+      for (const end of ends) end();
+    }
   }
 
   stop(): void {
@@ -152,6 +176,7 @@ export class MemberTenants {
   async #round(): Promise<void> {
     const [{ node, replicas }, databases] = [this.member, [...this.databases.values()]];
     void this.first.advance([...this.databases.keys()].some((name) => name !== DEFAULT_MACHINE));
+    void this.rollout.keepUp();
     this.followed.polls.tick();
     for (const { group, large } of replicas.all())
       for (const { key } of large.all)

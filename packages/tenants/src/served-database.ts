@@ -32,6 +32,7 @@ export interface SharedParts {
   readonly space: FreeSpace;
   readonly proposer: ChangeProposer;
   readonly requests: DatabaseRequests;
+  readonly rollout: DatabaseMember['rollout'];
   readonly work: DatabaseMember['work'];
   readonly usage: DatabaseMember['usage'];
 }
@@ -61,6 +62,7 @@ export class ServedDatabase implements RequestParts {
       runner,
       suitsOthers,
       requests: parts.requests,
+      rollout: parts.rollout,
       work: parts.work,
       usage: parts.usage,
     });

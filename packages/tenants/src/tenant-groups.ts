@@ -17,7 +17,9 @@ export interface KeptTenants {
   readonly replicas: Replicas;
   /** Resolves once the member's releases have passed their checks. Rejects with InvalidConfig, or with Shutdown. */
   readonly accepted: Promise<void>;
-  /** The same for `/readyz`. */
+  /** See `MemberTenants`. Call it once the releases are accepted. */
+  readonly whenStable: (signal?: AbortSignal) => Promise<void>;
+  /** Both, for `/readyz`. */
   readonly readiness: () => ReadinessCheck;
   /** The size of a replica's folder, without a look at its files. Undefined while it is not open. */
   readonly diskBytesOf: (group: number) => number | undefined;
@@ -54,6 +56,7 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
   return {
     replicas,
     accepted: handler.accepted,
+    whenStable: async (signal) => await handler.started?.whenStable(signal),
     readiness: () => readinessOf(handler.started),
     ownPages: async (group, question) => await handler.started?.pages.answerIfHere(group, question),
     diskBytesOf(group) {

@@ -92,6 +92,10 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
     checkTenantKey(key);
   }
 
+  checkMayRun(database: string, group: number): void {
+    this.#tenants.databases.get(database)?.deploys.checkMayRun(group);
+  }
+
   queueOf({ group, store, address }: StoredInstance): TenantQueue {
     const { databases, first } = this.#tenants;
     first.check(address.machine);

@@ -6,6 +6,7 @@ import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import type { DatabaseRequests } from './deploys/database-requests.js';
+import type { Rollout } from './deploys/rollout.js';
 import { databaseOf, headOfTenant, publicKeyOf } from './format/tenant-record.js';
 import type { TenantRunner } from './leader/runner.js';
 import type { Replicas } from './replica/replicas.js';
@@ -27,6 +28,7 @@ export interface DatabaseMember extends TenantMember {
   /** Whether another member serves all other databases of this one at least as well. */
   readonly suitsOthers: (member: number) => boolean;
   readonly requests: DatabaseRequests;
+  readonly rollout: Rollout;
   /** @throws {FlotillaError} NotReady */
   readonly work: () => TenantWork;
   readonly usage: { countCall(database: string, key: string, runMs: number): void };

@@ -1,15 +1,14 @@
 // What operators see of a member's tenants.
 import type { ReadinessCheck } from '@flotilla/cluster';
+import { peersOf } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, FeatureLevel, shownReleaseId } from '@flotilla/protocol/internal';
 import type { ReleaseState } from './deploys/release-check.js';
-import { RELEASE_IDS_FROM } from './deploys/release.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
 import type { MemberTenants } from './member-tenants.js';
 import { setsTimers } from './admin/missing-timers.js';
-import type { Directory } from './replica/directory.js';
 import type { TenantReplica } from './replica/tenant-replica.js';
 import type { ServedDatabase } from './served-database.js';
 import { leads } from './tenant-member.js';
@@ -19,6 +18,11 @@ const SLOW_MS = 10_000;
 const REPORTED_MAX = 20;
 /** A larger group takes long to move or to heal, and cannot be split. */
 const ADVISED_GROUP_BYTES = 10 * 2 ** 30;
+const STANDING_DETAILS = {
+  stable: 'its migrations fit the cluster',
+  held: 'its release is held to the groups of the canary, until flotilla release promote',
+  withdrawn: 'its release is withdrawn. Start it with another release, or run flotilla release reinstate',
+};
 
 export function registerMetrics(tenants: MemberTenants): void {
   const metrics = [
@@ -69,8 +73,8 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
   const { member, mending, space, first } = tenants;
   const served = names.flatMap((name) => tenants.databases.get(name) ?? []);
   const led = member.replicas.all().filter(({ group }) => leads(member.node, group));
-  const total = (of: (directory: Directory, name: string) => number): number =>
-    led.reduce((sum, { directory }) => names.reduce((inner, name) => inner + of(directory, name), sum), 0);
+  const total = (of: (replica: TenantReplica, name: string) => number): number =>
+    led.reduce((sum, replica) => names.reduce((inner, name) => inner + of(replica, name), sum), 0);
   const reasons = (failures: readonly { key: string; message: string }[]): TenantsReport['failed'] =>
     failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: publicKeyOf(key), reason: message }));
   const failed = served.flatMap(({ operations }) => operations.failedMigrations.current());
@@ -81,10 +85,11 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
   const waitsFor = served.map((each) => first.obstacleFor(each.member.database)).find((each) => each !== undefined);
   const [largeGroups, { tightGroup }] = [largeGroupsAmong(led), space];
   return {
-    count: total((directory, name) => directory.countBelow(name, Infinity)),
-    bytes: total((directory, name) => directory.pagesOf(name) * PAGE_BYTES),
-    unmigrated: total((directory, name) => unmigratedIn(directory, tenants.databases.get(name))),
+    count: total(({ directory }, name) => directory.countBelow(name, Infinity)),
+    bytes: total(({ directory }, name) => directory.pagesOf(name) * PAGE_BYTES),
+    unmigrated: total((replica, name) => unmigratedIn(replica, tenants.databases.get(name))),
     ...(shownRelease && { release: releaseOf(shownRelease) }),
+    ...(tenants.rollout.record.version > 0 && { rollout: rolloutOf(tenants, led) }),
     failedCount: failed.length,
     failed: reasons(failed),
     damagedCount: damaged.length,
@@ -99,23 +104,38 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
   };
 }
 
-function unmigratedIn(directory: Directory, database: ServedDatabase | undefined): number {
+function unmigratedIn({ directory, group }: TenantReplica, database: ServedDatabase | undefined): number {
   if (database === undefined) return 0;
   const { deploys, member } = database;
-  const { newest, reverted } = deploys;
+  const [newest, { reverted }] = [deploys.newestFor(group), deploys];
   // Counting the migrations needs no look at each record, but misleads once one was taken back.
   return reverted.length === 0
     ? directory.countBelow(member.database, newest.migrations.length)
     : directory.countWhere(member.database, (schema) => !deploys.has({ schema }, newest));
 }
 
-function releaseOf({ deploys: { state, own } }: ServedDatabase): NonNullable<TenantsReport['release']> {
+function rolloutOf(
+  { rollout, member }: MemberTenants,
+  led: readonly TenantReplica[],
+): NonNullable<TenantsReport['rollout']> {
+  const [{ version, withdrawn, canary }, { node }] = [rollout.record, member];
+  const canRun = (group: number, id: number): boolean =>
+    rollout.mayRun(group, id) && (id === node.nodeId || peersOf(node)?.isAlive(id) === true);
+  const blocked = led.filter(({ group }) => !node.groupStatus(group).members.some((id) => canRun(group, id)));
+  return { version, withdrawn, canaryGroups: canary?.groups ?? [], blockedGroups: blocked.map(({ group }) => group) };
+}
+
+function releaseOf({ deploys, operations, member }: ServedDatabase): NonNullable<TenantsReport['release']> {
+  const [{ state, own, mixed }, standing] = [deploys, member.rollout.standingOf()];
   return {
     state: state.kind === 'trying' ? 'checking' : state.kind,
     migrations: own.migrations.map(({ name, id }) => name || id),
-    id: (own.id - RELEASE_IDS_FROM).toString(16).padStart(12, '0'),
+    id: shownReleaseId(own.id),
     ...(own.name !== undefined && { name: own.name }),
     ...(state.kind === 'refused' && { reason: state.error.message }),
+    ...(standing !== 'stable' && { standing }),
+    ...operations.canaryCounts,
+    ...(mixed && { mixed }),
   };
 }
 
@@ -130,7 +150,8 @@ export function readinessOf(tenants: MemberTenants | undefined): ReadinessCheck 
   const name = 'release';
   if (tenants === undefined) return { name, ok: false, detail: detailOf({ kind: 'checking' }) };
   const waiting = [...tenants.databases].find(([, { releaseState }]) => releaseState.kind !== 'accepted');
-  if (waiting === undefined) return { name, ok: true, detail: 'its migrations fit the cluster' };
+  const standing = tenants.rollout.standingOf();
+  if (waiting === undefined) return { name, ok: standing === 'stable', detail: STANDING_DETAILS[standing] };
   const [database, { releaseState }] = waiting;
   return {
     name,

@@ -1,6 +1,6 @@
 import { decode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { SAVED_WORK_BYTES_MAX } from '@flotilla/machine/internal';
 import {
@@ -11,9 +11,10 @@ import {
   returned,
   STALE_REPLY,
 } from '@flotilla/machine-format/internal';
-import { ANY_VERSION, type Batch, type Call, STATE_CALL } from '@flotilla/protocol/internal';
-import { type Deploys, needsNewerRelease, type NewerRelease } from './deploys/deploys.js';
-import { type MigrationList, RELEASE_IDS_FROM } from './deploys/release.js';
+import { ANY_VERSION, type Batch, type Call, RELEASE_IDS_FROM, STATE_CALL } from '@flotilla/protocol/internal';
+import { type Deploys, needsNewerRelease } from './deploys/deploys.js';
+import type { NewerRelease } from './deploys/release-view.js';
+import type { MigrationList } from './deploys/release.js';
 import { tenantName } from './format/tenant-errors.js';
 import { refusalOf, resultOf } from './leader/batches.js';
 import type { RunQuery } from './leader/followed-tenants.js';
@@ -38,6 +39,14 @@ export interface RequestParts {
   readonly uploads: Uploads;
 }
 
+/** Who makes a call, and in which group. */
+interface CallOrigin {
+  readonly group: number;
+  /** The id of the calling member's release, if a member makes it. */
+  readonly release: number;
+  readonly newer: NewerRelease | undefined;
+}
+
 /** Takes the calls and queries of one database, which have the form of a typed machine's, to where they are done. */
 export class TenantRequests {
   readonly #member: DatabaseMember;
@@ -59,9 +68,10 @@ export class TenantRequests {
     if (question !== undefined && question !== 'kind') throw notForTenants();
     if (question === undefined && first.name === REMOVAL.name)
       return queues.write(address, { request: endingOnce(request), task: { kind: 'remove' } });
-    const newer = deploys.newerFor(batch.version);
+    const newer = deploys.newerFor(batch.version, address.group);
     if (newer !== undefined) deploys.leaveTo(newer, address.group);
-    const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, newer));
+    const origin = { group: address.group, release: batch.version, newer };
+    const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, origin));
     if (refusedAt === 0) return void this.#refuseCall(request, address, first, newer).catch(request.fail);
     const calls = refusedAt < 0 ? batch.calls : batch.calls.slice(0, refusedAt);
     queues.write(address, {
@@ -109,12 +119,20 @@ export class TenantRequests {
   }
 
   /** See `AcceptedParts`. Any release may have set a timer or sent a message, so they need the newest. */
-  async admit(group: number, calls: readonly Call[]): Promise<{ count: number; given: MigrationList | undefined }> {
+  async admit(
+    group: number,
+    calls: readonly Call[],
+    areTimers: boolean,
+  ): Promise<{ count: number; given: MigrationList | undefined }> {
     const { operations, deploys } = this.#parts;
     operations.checkLeads(group);
-    const newer = deploys.newerFor(ANY_VERSION);
+    const newest = deploys.newerFor(ANY_VERSION, group);
+    // Timers must not wait for a release that their tenant may never get.
+    const newer = areTimers && newest?.isBarred === true ? undefined : newest;
     if (newer !== undefined) deploys.leaveTo(newer, group);
-    const refusedAt = calls.findIndex((call) => !this.#canRun('commands', call, newer));
+    const refusedAt = calls.findIndex(
+      (call) => !this.#canRun('commands', call, { group, release: ANY_VERSION, newer }),
+    );
     if (refusedAt === 0) await this.#refuse(group, 'commands', calls[0] as Call, newer);
     return { count: refusedAt < 0 ? calls.length : refusedAt, given: newer?.given };
   }
@@ -137,11 +155,11 @@ export class TenantRequests {
     },
   ): void {
     const [{ deploys, operations, onCopies }, call] = [this.#parts, calls[0] as Call];
-    let newer = deploys.newerFor(version);
-    const canRun = this.#canRun('queries', call, newer);
+    let newer = deploys.newerFor(version, address.group);
+    const canRun = this.#canRun('queries', call, { group: address.group, release: version, newer });
     // A client's stale query asks for any replica as it is.
     if (request.isStale && version < RELEASE_IDS_FROM && canRun) newer = undefined;
-    if (newer !== undefined) {
+    if (newer?.isBarred === false) {
       operations.checkLeads(address.group);
       deploys.leaveTo(newer, address.group);
     }
@@ -156,11 +174,12 @@ export class TenantRequests {
     this.#parts.queues.read(address, { ...readJobOf(request, call), caller: undefined, needsNoSchema: true });
   }
 
-  #canRun(kind: 'commands' | 'queries', call: Call, newer: NewerRelease | undefined): boolean {
+  #canRun(kind: 'commands' | 'queries', call: Call, { group, release, newer }: CallOrigin): boolean {
     // Without arguments, it stands in for a command that its caller has given up. Its failure must be logged.
     if (kind === 'commands' && call.args.length === 0) return true;
-    if (newer === undefined) this.#parts.deploys.seenArguments.note(call);
-    return this.#member.runner.code[kind].includes(call.name) && newer?.args.obstacleTo(call) === undefined;
+    if (!this.#member.runner.code[kind].includes(call.name)) return false;
+    if (newer === undefined) this.#parts.deploys.noteCall(call, release, group);
+    return newer?.olderCode?.obstacleTo(call) === undefined;
   }
 
   /** A leader with other code may have applied the command. */
@@ -183,10 +202,18 @@ export class TenantRequests {
     call: Call,
     newer: NewerRelease | undefined,
   ): Promise<never> {
-    if (newer !== undefined) this.#parts.deploys.checkStillRuns(newer);
-    const obstacle = newer?.args.obstacleTo(call);
-    if (obstacle !== undefined) throw needsNewerRelease(call, obstacle);
-    const { code } = this.#parts;
+    const { code, deploys } = this.#parts;
+    if (newer !== undefined) {
+      deploys.checkStillRuns(newer);
+      // Another leader may have recorded such a call since this member's last read.
+      await deploys.known.refresh().catch((cause: unknown) => {
+        throw notReady('the record of earlier calls cannot be read', { cause });
+      });
+      const obstacle = newer.olderCode?.obstacleTo(call);
+      if (obstacle !== undefined) throw needsNewerRelease(call, obstacle, newer);
+      if (this.#member.runner.code[kind].includes(call.name))
+        throw notReady('this member has just learned of such calls');
+    }
     const others = [...(await code.ofOthers())].flatMap(([id, names]) => (names[kind].includes(call.name) ? [id] : []));
     code.handOver(group, others);
     const what = kind === 'commands' ? 'command' : 'query';
@@ -234,7 +261,7 @@ export class TenantRequests {
       queues.write(address, {
         request: ending,
         task: { kind: 'replace', path, baseline: isRestore ? 0 : write.baseline, savedWork },
-        given: this.#parts.deploys.newest,
+        given: this.#parts.deploys.newestFor(address.group),
       });
     } catch (error) {
       ending.fail(error);

@@ -120,6 +120,28 @@ export interface TenantsReport {
     readonly name?: string;
     /** Why it was refused. */
     readonly reason?: string;
+    /** From release 0.11, and only if an operator has held or withdrawn the release of one of the member's databases. */
+    readonly standing?: 'held' | 'withdrawn';
+    /** From release 0.11, and only during a canary: the calls that this member has run since it began, and those that failed. */
+    readonly calls?: number;
+    readonly failures?: number;
+    /** From release 0.11, and only while other members have other releases. */
+    readonly mixed?: {
+      readonly forMs: number;
+      /** The first files and packages in which they differ, if `module` tells that. */
+      readonly files: readonly string[];
+      /** Whether they differ only in settings files. */
+      readonly isOneBuild: boolean;
+    };
+  };
+  /** From release 0.11, and only once an operator has held or withdrawn a release. */
+  readonly rollout?: {
+    readonly version: number;
+    /** Ids and names. */
+    readonly withdrawn: readonly string[];
+    readonly canaryGroups: readonly number[];
+    /** The groups that it leads although it may not run them, and that no member which answers could take. */
+    readonly blockedGroups: readonly number[];
   };
   /** Those for which a migration has failed on this member. */
   readonly failedCount: number;

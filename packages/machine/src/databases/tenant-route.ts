@@ -18,6 +18,8 @@ export interface TenantQueue {
 export interface TenantRoute {
   /** @throws {FlotillaError} LimitExceeded if no tenant can have the key */
   checkKey(key: string | undefined): void;
+  /** @throws {FlotillaError} NotReady if the release of this member's database must not run in the group */
+  checkMayRun(database: string, group: number): void;
   /** @throws {FlotillaError} NotReady */
   queueOf(tenant: StoredInstance): TenantQueue;
 }

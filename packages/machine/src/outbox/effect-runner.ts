@@ -3,6 +3,7 @@ import { type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { TenantRoute } from '../databases/tenant-route.js';
 import { isHeld } from '../instance/import-hold.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -30,6 +31,7 @@ interface RunnerParts {
   readonly clock: CheckedClock;
   readonly machines: MachinesByName;
   readonly members: MemberCode;
+  readonly tenants: () => TenantRoute | undefined;
   readonly leadership: Leadership;
   readonly recorder: Recorder;
   readonly attempts: Attempts;
@@ -69,6 +71,7 @@ export class EffectRunner {
 
   async #runDue(turn: Turn, stored: Uint8Array, found: StoredOutboxItem): Promise<Pause | undefined> {
     const { node, runtime, recorder } = this.#parts;
+    this.#checkRelease(turn);
     const status = await this.#statusOfRunner(turn, found);
     if (status === 'busy') {
       // The turn keeps its place in the pool, so that the attempt counts for the limit wherever it runs.
@@ -130,6 +133,7 @@ export class EffectRunner {
       // Meanwhile a command may have cancelled the effect, or another member may have led the group.
       const own = intactOutboxItem(valueAt(turn, queue.prefix));
       if (own?.runner !== runner || !this.#mayStart(turn)) return;
+      this.#checkRelease(turn);
       await attempts.make(turn, own, (cutOff) =>
         code.attempt(effect, address, { suffix: queue.prefix, item: own }, cutOff),
       );
@@ -147,6 +151,11 @@ export class EffectRunner {
     } finally {
       turn.queue.pool.awaitingSlot.delete(turn.queue);
     }
+  }
+
+  /** @throws {FlotillaError} NotReady if this member's release of a database is withdrawn, or held to other groups */
+  #checkRelease({ address, group }: Turn): void {
+    this.#parts.tenants()?.checkMayRun(address.machine, group);
   }
 
   #mayStart(turn: Turn): boolean {

@@ -4,6 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import type { Runtime } from '@flotilla/runtime';
 import type { Effects } from '../define-machine.js';
+import type { TenantRoute } from '../databases/tenant-route.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -51,6 +52,7 @@ interface OutboxParts {
   readonly inOwnContext: InOwnContext;
   readonly clock: CheckedClock;
   readonly members: MemberCode;
+  readonly tenants: () => TenantRoute | undefined;
   readonly tracing: Tracing;
   readonly meter: RunMeter;
   readonly leadership: Leadership;

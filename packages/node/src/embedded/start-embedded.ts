@@ -28,7 +28,7 @@ import { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import { EMBEDDED_OPTION_NAMES, embeddedConfig } from './embedded-config.js';
 import { callProgram } from './embedded-log.js';
 import { type Program, startInProgram } from './start-in-program.js';
-import { waitingForStart, whenServing } from './wait-for-start.js';
+import { waitingForStart, whenServing, whenStable } from './wait-for-start.js';
 
 const RULES: Rules = {
   allowedOrigins: LIST,
@@ -88,6 +88,7 @@ export function embeddedServerOf(started: StartedNode): EmbeddedServer {
   const ready = async (signal?: AbortSignal): Promise<void> => {
     await whenServing(started, signal);
     await whenVoting(node, signal);
+    await whenStable(started, signal);
   };
   return {
     node,

@@ -1,7 +1,7 @@
 import type { CallOptions } from '@flotilla/client';
 import type { Readiness } from '@flotilla/cluster';
 import { checkWait } from '@flotilla/cluster/internal';
-import { aborted, SIGNAL, timedOut } from '@flotilla/errors/internal';
+import { aborted, shutdown, SIGNAL, timedOut } from '@flotilla/errors/internal';
 import { onAbort, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { StartedNode } from '../server/start-node.js';
@@ -17,6 +17,15 @@ export async function whenServing({ open: { node, files } }: StartedNode, signal
     if (signal?.aborted === true) return abort();
     const unwatch = signal && onAbort(signal, abort);
     void tenants.accepted.then(resolve, reject).finally(unwatch);
+  });
+}
+
+/** Resolves once the release of a serving member is neither held nor withdrawn. */
+export async function whenStable({ open: { files } }: StartedNode, signal?: AbortSignal): Promise<void> {
+  await files.kept?.whenStable(signal).catch((cause: unknown) => {
+    throw signal?.aborted === true
+      ? aborted('ready was aborted by the caller', { outcome: 'definite', cause })
+      : shutdown('this member has stopped before it was ready', { outcome: 'definite' });
   });
 }
 

@@ -1,7 +1,7 @@
 // The id that Flotilla 0.9 gives a release. It must stay as it is, including the mistakes of its tokenizer.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { RELEASE_IDS_FROM } from '@flotilla/tenants/internal';
+import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
 import { readablePathOf } from './readable-files.js';
 
 const TOKEN =

@@ -1,11 +1,13 @@
-// The files of an application that `module` imports, directly or through other files. Installed packages are left out,
-// since Node and Deno load different files of them.
+// The files of an application that `module` imports, directly or through other files, and the packages that those name.
 //
 // The runtime tells which files it has loaded, and so resolves aliases and linked packages. But Deno drops the imports
 // that TypeScript does not use, and Node keeps them. So the text of each file is read for its imports too.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import type { ReleaseFile } from '@flotilla/tenants/internal';
 import { tokTypes } from 'acorn';
+import { isProvided, packageAt, packageNamed } from './installed-packages.js';
 import { readablePathOf } from './readable-files.js';
 import { eachSourceToken, type SourceToken } from './source-tokens.js';
 
@@ -16,45 +18,96 @@ export interface ResolvedImport {
   readonly url: string;
 }
 
+/** The code behind a `module`. Its digests are of the bytes of its files, and not of their paths. */
+export interface OwnFiles {
+  readonly digest: string;
+  /** The one that Flotilla 0.10 computes, which leaves out all installed packages. */
+  readonly legacyDigest: string;
+  readonly all: readonly ReleaseFile[];
+}
+
+/** A file that has been read. `url` is undefined for an import that the runtime has not reported. */
+interface ReadFile {
+  readonly digest: string;
+  readonly imports: readonly { readonly specifier: string; readonly url: string | undefined }[];
+}
+
 const RELATIVE = /^\.\.?\//;
-/** These are packages wherever their files are, as in Deno's cache or in a linked clone of Flotilla. */
-const PACKAGE = /^(?:npm:|jsr:|@flotilla\/|flotilla(?:\/|$))/;
-const PACKAGE_FOLDER = /\/node_modules\/|\/npm\/[^/]+\/(?:@[^/]+\/)?[^/]+\/\d+\.\d+\.\d+[^/]*\//;
+/** These are packages wherever their files are. */
+const FROM_REGISTRY = /^(?:npm|jsr):/;
 const SCRIPT = /\.[cm]?[jt]sx?$/;
 /** What `require` and the loaders of TypeScript try after a relative path. */
 const ENDINGS = ['', '.ts', '.js', '.json', '/index.ts', '/index.js'];
 
-/** A digest of their bytes, and not of their paths. Undefined if `module` is not a file that may be read. */
-export function digestOfOwnFiles(module: string, resolved: readonly ResolvedImport[]): string | undefined {
+/** Undefined if `module` is not a file that may be read. */
+export function ownFilesOf(module: string, resolved: readonly ResolvedImport[]): OwnFiles | undefined {
   const byParent = Map.groupBy(resolved, ({ parent }) => withoutQuery(parent));
   // The runtime follows symbolic links.
-  const urls = new Set([withoutQuery(resolved.find(({ specifier }) => specifier === module)?.url ?? module)]);
-  const digests = [];
-  for (const url of urls) {
-    const path = readablePathOf(url);
-    if (path === undefined) continue;
-    const bytes = readFileSync(path);
-    digests.push(createHash('sha256').update(bytes).digest('hex'));
-    const text = SCRIPT.test(path) ? bytes.toString() : '';
-    for (const imported of ownImportsOf(url, text, byParent.get(url) ?? [])) urls.add(imported);
-  }
-  return digests.length === 0
-    ? undefined
-    : createHash('sha256')
-        .update([...new Set(digests)].join())
-        .digest('hex');
+  const first = withoutQuery(resolved.find(({ specifier }) => specifier === module)?.url ?? module);
+  const files = new Map<string, ReadFile | undefined>();
+  const fileOf = (url: string): ReadFile | undefined => {
+    if (!files.has(url)) files.set(url, readFile(url, byParent.get(url) ?? []));
+    return files.get(url);
+  };
+  if (fileOf(first) === undefined) return undefined;
+  const [legacy, current] = [walk(first, fileOf, false), walk(first, fileOf, true)];
+  const folder = new URL('.', first).pathname;
+  const all = [
+    ...[...current.files].map(([url, digest]) => [posix.relative(folder, new URL(url).pathname), digest] as const),
+    ...[...current.packages].map(
+      ([name, versions]) => [name, hexDigestOf(`${name} ${[...versions].sort().join()}`)] as const,
+    ),
+  ];
+  return {
+    digest: hexDigestOf([...new Set(all.map(([, digest]) => digest))].join()),
+    legacyDigest: hexDigestOf([...new Set(legacy.files.values())].join()),
+    all: all.map(([path, digest]) => ({ path, digest: Number.parseInt(digest.slice(0, 12), 16) })),
+  };
 }
 
-/** Their URLs, in the order of their specifiers. */
-function ownImportsOf(parent: string, text: string, resolved: readonly ResolvedImport[]): string[] {
-  const loaded = new Map(resolved.map(({ specifier, url }) => [specifier, withoutQuery(url)]));
-  const { values, types } = specifiersIn(eachSourceToken(text));
+/** Returns the digest of each file by its URL, and the versions of each package by its name. */
+function walk(
+  first: string,
+  fileOf: (url: string) => ReadFile | undefined,
+  entersUnpublished: boolean,
+): { files: Map<string, string>; packages: Map<string, Set<string>> } {
+  const [urls, files, packages] = [new Set([first]), new Map<string, string>(), new Map<string, Set<string>>()];
+  for (const parent of urls) {
+    const file = fileOf(parent);
+    if (file === undefined) continue;
+    files.set(parent, file.digest);
+    for (const { specifier, url } of file.imports.filter((each) => !isProvided(each.specifier))) {
+      const isRelative = RELATIVE.test(specifier);
+      const installed = isRelative ? undefined : url === undefined ? packageNamed(specifier, parent) : packageAt(url);
+      const isOwn = isRelative || (installed === undefined && !FROM_REGISTRY.test(specifier));
+      if (url !== undefined && (isOwn || (entersUnpublished && installed?.isUnpublished === true))) urls.add(url);
+      // The URL of a remote module has its version.
+      const remote = url?.startsWith('file:') === false ? { name: specifier, version: url } : undefined;
+      const { name, version = '' } = installed ?? remote ?? {};
+      if (name !== undefined && !isProvided(name))
+        packages.set(name, (packages.get(name) ?? new Set<string>()).add(version));
+    }
+  }
+  return { files, packages };
+}
+
+/** Its imports are in the order of their specifiers. Undefined if it may not be read. */
+function readFile(url: string, resolved: readonly ResolvedImport[]): ReadFile | undefined {
+  const path = readablePathOf(url);
+  if (path === undefined) return undefined;
+  const bytes = readFileSync(path);
+  const loaded = new Map(resolved.map((each) => [each.specifier, withoutQuery(each.url)]));
+  const { values, types } = specifiersIn(eachSourceToken(SCRIPT.test(path) ? bytes.toString() : ''));
   const specifiers = new Set([...values, ...[...loaded.keys()].filter((specifier) => !types.has(specifier))]);
-  return [...specifiers].sort().flatMap((specifier) => {
-    const url = loaded.get(specifier);
-    if (RELATIVE.test(specifier)) return url ?? fileAt(new URL(specifier, parent).href) ?? [];
-    return url === undefined || PACKAGE.test(specifier) || PACKAGE_FOLDER.test(url) ? [] : url;
-  });
+  const imports = [...specifiers].sort().map((specifier) => ({
+    specifier,
+    url: loaded.get(specifier) ?? (RELATIVE.test(specifier) ? fileAt(new URL(specifier, url).href) : undefined),
+  }));
+  return { digest: hexDigestOf(bytes), imports };
+}
+
+function hexDigestOf(content: Uint8Array | string): string {
+  return createHash('sha256').update(content).digest('hex');
 }
 
 function fileAt(url: string): string | undefined {

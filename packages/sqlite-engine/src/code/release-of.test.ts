@@ -8,23 +8,34 @@ const releaseWith = (text: string, origin: CodeOrigin, schema = 1) => {
 };
 const [ADD, EDITED, LONGER] = ['(db, a) => a', '(db, a) => a + 1', '(db, a, b) => a'];
 
-test.for<[string, CodeOrigin, string, CodeOrigin, boolean, boolean]>([
-  ['another layout', {}, '(db,a)=>(a)', {}, true, false],
-  ['another text', {}, EDITED, {}, false, false],
-  ['another text from equal files', { files: 'a' }, EDITED, { files: 'a' }, true, true],
-  ['more parameters from equal files', { files: 'a' }, LONGER, { files: 'a' }, false, false],
-  ['other files', { files: 'a', name: 'v1' }, ADD, { files: 'b', name: 'v1' }, false, false],
-  ['another name and equal files', { files: 'a', name: 'v1' }, ADD, { files: 'a', name: 'v2' }, false, true],
-  ['another name', { name: 'v1' }, ADD, { name: 'v2' }, false, false],
-  ['another text under one name', { name: 'v1' }, EDITED, { name: 'v1' }, true, true],
-])('the id and the known code of a release with %s', ([, origin, text, next, hasSameId, hasSameCode]) => {
-  const [one, other] = [releaseWith(ADD, origin), releaseWith(text, next)];
-  expect([one.id === other.id, one.code !== undefined && one.code === other.code]).toEqual([hasSameId, hasSameCode]);
+const filesOf = (own: string, packages = ''): CodeOrigin => ({
+  files: { digest: own + packages, legacyDigest: own, all: [] },
+});
+
+test.for<[string, CodeOrigin, string, CodeOrigin, boolean]>([
+  ['another layout', {}, '(db,a)=>(a)', {}, true],
+  ['another text', {}, EDITED, {}, false],
+  ['another text from equal files', filesOf('a'), EDITED, filesOf('a'), true],
+  ['more parameters from equal files', filesOf('a'), LONGER, filesOf('a'), false],
+  ['other files', { ...filesOf('a'), name: 'v1' }, ADD, { ...filesOf('b'), name: 'v1' }, false],
+  ['other packages', filesOf('a', '1'), ADD, filesOf('a', '2'), false],
+  ['another name and equal files', { ...filesOf('a'), name: 'v1' }, ADD, { ...filesOf('a'), name: 'v2' }, false],
+  ['another name', { name: 'v1' }, ADD, { name: 'v2' }, false],
+  ['another text under one name', { name: 'v1' }, EDITED, { name: 'v1' }, false],
+])('the id of a release with %s', ([, origin, text, next, hasSameId]) => {
+  expect(releaseWith(ADD, origin).id === releaseWith(text, next).id).toBe(hasSameId);
 });
 
 test('other migrations make another release of the same code', () => {
-  const [one, other] = [1, 2].map((schema) => releaseWith(ADD, { files: 'a' }, schema));
-  expect([one!.id === other!.id, one!.code === other!.code]).toEqual([false, true]);
+  const [one, other] = [1, 2].map((schema) => releaseWith(ADD, filesOf('a'), schema));
+  expect([one!.id === other!.id, one!.digest === other!.digest]).toEqual([false, true]);
+});
+
+test.for<[CodeOrigin, number, number]>([
+  [filesOf('a', 'packages'), 253260496569844, 143093296493836],
+  [{ name: 'v1' }, 74022505802745, 114147419582200],
+])('a release of %j knows the id and the digest that Flotilla 0.10 computes', ([origin, id, code]) => {
+  expect(releaseWith(ADD, origin)).toMatchObject({ legacyIds: [id, expect.any(Number)], code });
 });
 
 test('the legacy id of a text with thousands of tokens is the one that Flotilla 0.9 computes', () => {
@@ -34,7 +45,7 @@ test('the legacy id of a text with thousands of tokens is the one that Flotilla 
 
 test('the words of a function lack its comments, and its legacy id is the one that Flotilla 0.9 computes', () => {
   expect(releaseWith("(db, { phone_number }) => /* room */ db.run('INSERT guest')", {})).toMatchObject({
-    legacyId: 41710589744644,
+    legacyIds: [41710589744644],
     functions: [{ name: 'add', parameters: 1, words: ['db', 'phonenumber', 'run', 'insert', 'guest'] }],
   });
 });

@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto';
-import { type MigrationList, type Release, RELEASE_IDS_FROM, wordsOf } from '@flotilla/tenants/internal';
+import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
+import { type MigrationList, type Release, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 import { parametersOf, syntaxOf } from './function-text.js';
 import { legacyIdOf } from './legacy-release-id.js';
+import type { OwnFiles } from './own-files.js';
 import { sourceTokensOf } from './source-tokens.js';
 
 /** What a program tells about its code, besides its functions. */
 export interface CodeOrigin {
   /** The option `release`. */
   readonly name?: string | undefined;
-  /** The URL of `module`, and the result of `digestOfOwnFiles`. */
+  /** The URL of `module`, and its files. */
   readonly module?: string | undefined;
-  readonly files?: string | undefined;
+  readonly files?: OwnFiles | undefined;
 }
 
 /** What the other members learn of this member's code. */
@@ -23,16 +25,22 @@ export function releaseOf(
   const all = Object.entries({ ...commands, ...queries })
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(([key, run]) => ({ name: key, text: String(run), parameters: parametersOf(String(run)) }));
-  // Functions may come from a package, whose files do not count.
   const signatures = all.map((each) => [each.name, each.parameters]);
-  const known = files ?? name;
-  const code = digestOf([signatures, known ?? all.map(({ text }) => syntaxOf(text))]);
+  const idOf = (code: number): number =>
+    RELEASE_IDS_FROM + digestOf([list.schema, list.migrations.map((each) => each.name), code, name]);
+  // The name does not decide alone, since a team may give the version of its package, and seldom change that.
+  const digest = digestOf([signatures, files?.digest ?? all.map(({ text }) => syntaxOf(text))]);
+  const knownTo10 = files?.legacyDigest ?? name;
+  const code = knownTo10 === undefined ? undefined : digestOf([signatures, knownTo10]);
+  const id = idOf(digest);
   return {
     ...list,
-    id: RELEASE_IDS_FROM + digestOf([list.schema, list.migrations.map((each) => each.name), code, name]),
-    legacyId: legacyIdOf(list.schema, all, module),
+    id,
+    legacyIds: [idOf(code ?? digest), legacyIdOf(list.schema, all, module)].filter((each) => each !== id),
+    digest,
     name,
-    code: known === undefined ? undefined : code,
+    files: files?.all,
+    code,
     functions: all.map(({ text, ...outline }) => ({ ...outline, words: wordsInCode(text) })),
   };
 }

@@ -3,8 +3,6 @@
 import { compareHistory, type MigrationIdentity } from './migration-identity.js';
 import type { Release } from './release.js';
 
-/** The name of the database follows. Release 0.8 stores, copies and restores this key too, without reading it. */
-export const RECORD_PREFIX = 'deploys/';
 /** So many earlier releases are remembered. */
 const RELEASES_MAX = 32;
 
@@ -27,6 +25,8 @@ export interface DeployRecord {
   readonly covering: readonly number[];
   /** The last releases, each with the number of its first deploy. */
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
+  /** From release 0.11: the digest of the code of the last releases, each with the number of its first deploy. */
+  readonly digests?: readonly (readonly [digest: number, deploy: number])[];
   /** By node id: the release with which each member has last passed, and the number of that deploy. */
   readonly members: Readonly<Record<number, { readonly release: number; readonly deploy: number }>>;
 }
@@ -66,15 +66,37 @@ export function firstDeployOf(record: DeployRecord | undefined, release: Release
 }
 
 /**
- * The id under which members of Flotilla 0.9 run the same program, if any still does. An upgrade of Flotilla is no
- * deploy: it must neither move the calls to the upgraded members, nor refuse any.
+ * The id under which members of an earlier Flotilla run the same program, if any still does. An upgrade of Flotilla is
+ * no deploy: it must neither move the calls to the upgraded members, nor refuse any.
  */
-function legacyIdIn(record: DeployRecord | undefined, { legacyId }: Release): number | undefined {
-  if (!Object.values(record?.members ?? {}).some(({ release }) => release === legacyId)) return undefined;
+function legacyIdIn(record: DeployRecord | undefined, { legacyIds = [] }: Release): number | undefined {
   const firstDeploys = record?.firstDeploys ?? [];
-  const [, first] = firstDeploys.find(([id]) => id === legacyId) ?? [];
-  // Only one release takes its place. A second one has changed what Flotilla 0.9 does not see.
-  return firstDeploys.filter(([, deploy]) => deploy === first).length === 1 ? legacyId : undefined;
+  return legacyIds.find((legacyId) => {
+    if (!Object.values(record?.members ?? {}).some(({ release }) => release === legacyId)) return false;
+    const [, first] = firstDeploys.find(([id]) => id === legacyId) ?? [];
+    // Only one release takes its place. A second one has changed what the earlier Flotilla does not see.
+    const successors = firstDeploys.filter(([id, deploy]) => deploy === first && !legacyIds.includes(id));
+    return successors.length === 0;
+  });
+}
+
+/** Whether the cluster has never run a release, also not under an earlier Flotilla. */
+export function isNewDeploy({ firstDeploys }: DeployRecord, { id, legacyIds = [] }: Release): boolean {
+  return !firstDeploys.some(([known]) => known === id || legacyIds.includes(known));
+}
+
+/**
+ * The first deploy of the release on which a new one builds. That is the one which most members have, since the team
+ * may have gone back from later ones. But if the new release has the very code of an earlier one, it reverts to that.
+ */
+export function baseOf({ firstDeploys, members, digests = [] }: DeployRecord, { digest }: Release): number {
+  const byRelease = new Map(firstDeploys);
+  const ofMembers = Object.values(members)
+    .map(({ release, deploy }) => byRelease.get(release) ?? deploy)
+    .toSorted((one, other) => one - other);
+  const usual = ofMembers[Math.floor((ofMembers.length - 1) / 2)] ?? 0;
+  const alike = digests.flatMap(([each, deploy]) => (each === digest && deploy <= usual ? [deploy] : []));
+  return alike.length === 0 ? usual : Math.max(...alike);
 }
 
 /** The record after a member has passed with a release. @param members The ids of all members */
@@ -96,6 +118,8 @@ export function withDeploy(
       : [...record.covering, ...(isSame ? [] : [record.schema])];
   const others = Object.entries(record?.members ?? {}).filter(([id]) => members.includes(Number(id)));
   const recorded = recordedMigrationsOf(record, release);
+  const firstDeploy = firstDeployOf(record, release) ?? deploy;
+  const digests = (record?.digests ?? []).filter(([, each]) => each !== firstDeploy);
   return {
     deploy,
     release: release.id,
@@ -107,8 +131,9 @@ export function withDeploy(
     covering: covering.slice(-RELEASES_MAX),
     firstDeploys: [
       ...(record?.firstDeploys ?? []).filter(([id]) => id !== release.id),
-      [release.id, firstDeployOf(record, release) ?? deploy] as const,
+      [release.id, firstDeploy] as const,
     ].slice(-RELEASES_MAX),
+    digests: [...digests, [release.digest ?? 0, firstDeploy] as const].slice(-RELEASES_MAX),
     members: { ...Object.fromEntries(others), [member]: { release: release.id, deploy } },
   };
 }

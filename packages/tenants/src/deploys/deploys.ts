@@ -5,41 +5,27 @@
 // which are only text, and then the calls that its own code can run.
 import { peersOf } from '@flotilla/cluster/internal';
 import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
-import type { Call } from '@flotilla/protocol/internal';
+import { type Call, RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { MemberCode } from '../leader/member-code.js';
-import type { DatabaseMember } from '../tenant-member.js';
+import { type DatabaseMember, leads } from '../tenant-member.js';
 import { firstDeployOf } from './deploy-record.js';
 import type { JointVerdict } from './joint-verdict.js';
+import { KnownCalls } from './known-calls.js';
 import { MemberReleases } from './member-releases.js';
 import { includesAll } from './migration-identity.js';
-import { NewerArguments, SeenArguments } from './newer-arguments.js';
+import { type MixedReleases, MixedReleasesWatch } from './mixed-releases.js';
 import { type ClientSource, ReleaseCheck, type ReleaseState } from './release-check.js';
-import { type DeployedRelease, isNewer, type MigrationList, type Release, RELEASE_IDS_FROM } from './release.js';
+import { type NewerRelease, type ReleaseView, viewOf } from './release-view.js';
+import type { DeployedRelease, MigrationList, Release } from './release.js';
 
-/** A release that may have what this member's lacks. */
-export interface NewerRelease {
-  readonly release: DeployedRelease;
-  readonly args: NewerArguments;
-  /** Its migrations, unless this member has them all. */
-  readonly given: MigrationList | undefined;
-  /** The members that have it, or a still newer one. Empty if this member's release ranks higher all the same. */
-  readonly members: readonly number[];
-}
-
-/** What follows from the releases that the members have now. */
-interface View {
-  /** By their ids. The others that are known have no entry in `newer`. */
-  readonly ids: ReadonlySet<number>;
-  readonly newer: ReadonlyMap<number, NewerRelease>;
-  readonly newest: NewerRelease | undefined;
-  readonly olderMembers: readonly number[];
-}
+/** No data group has this id, so it stands for those outside the canary. */
+const USUAL_GROUP = 0;
 
 /** Decides which release a call runs on, and which migrations its tenant needs. */
 export class Deploys {
   readonly own: Release;
-  readonly seenArguments: SeenArguments;
+  readonly known: KnownCalls;
   readonly #member: DatabaseMember;
   readonly #code: MemberCode;
   readonly #check: ReleaseCheck;
@@ -47,22 +33,25 @@ export class Deploys {
   /** The migrations behind each schema that this member has seen, and which of those include which. */
   readonly #lists = new Map<number, MigrationList>();
   readonly #inclusions = new Map<string, boolean>();
-  #view: View | undefined;
+  readonly #mixed = new MixedReleasesWatch();
+  /** By whether they are for the groups of the canary. They hold for this count of the rollout's changes. */
+  readonly #views = new Map<boolean, ReleaseView>();
+  #viewedChanges = -1;
 
   constructor(member: DatabaseMember, code: MemberCode, scratch: string) {
     const own = (this.own = member.runner.code.release);
-    this.seenArguments = new SeenArguments(own);
+    this.known = new KnownCalls(member);
     this.#member = member;
     this.#code = code;
-    this.#check = new ReleaseCheck(member, own, scratch);
+    this.#check = new ReleaseCheck(member, own, this.known, scratch);
     this.#lists.set(own.schema, own);
     this.#others = new MemberReleases(
       member,
       own,
       () => this.#accepted,
       () => {
-        this.#view = undefined;
         for (const [, release] of this.#others.all) this.#lists.set(release.schema, release);
+        this.#releasesChanged();
       },
     );
   }
@@ -73,9 +62,12 @@ export class Deploys {
    * @param clientOf Without it, all members have the same release, and it needs no check
    */
   async start(clientOf: ClientSource | undefined, joint: JointVerdict): Promise<void> {
-    if (clientOf === undefined) return void (this.#check.state = { kind: 'accepted', deploy: 0, record: undefined });
+    if (clientOf === undefined) {
+      this.#check.state = { kind: 'accepted', deploy: 0, record: undefined };
+      return this.#member.rollout.adopt(undefined, true);
+    }
     await this.#check.run(clientOf, joint);
-    this.#view = undefined;
+    this.#releasesChanged();
     await Promise.all([this.#others.announce(), this.#others.refresh()]);
   }
 
@@ -89,19 +81,29 @@ export class Deploys {
     if (state.kind !== 'accepted' || state.record !== undefined) await this.#others.refresh();
   }
 
-  /** A group that went to one of these would come back with the next call. */
-  get olderMembers(): readonly number[] {
-    return this.#viewed().olderMembers;
+  /** Undefined unless that member's release is known. */
+  releaseOf(member: number): Release | undefined {
+    return member === this.#member.node.nodeId ? this.own : this.#others.all.find(([id]) => id === member)?.[1];
+  }
+
+  /** Undefined while all members have this member's release. */
+  get mixed(): MixedReleases | undefined {
+    return this.#mixed.report(this.#member.runtime.now());
+  }
+
+  /** See `ReleaseView`. Any member that may run the group is better than one that may not. */
+  olderMembersFor(group: number): readonly number[] {
+    return this.#member.rollout.mayRun(group) ? this.#viewFor(group).olderMembers : [];
   }
 
   /** Whether a member is known to have this member's release, or one that is not older. */
   isServedBy(member: number): boolean {
-    return this.#others.all.some(([id]) => id === member) && !this.olderMembers.includes(member);
+    return this.releaseOf(member) !== undefined && !this.#viewFor(USUAL_GROUP).olderMembers.includes(member);
   }
 
-  /** The migrations that all tenants should get. */
-  get newest(): MigrationList {
-    return this.#viewed().newest?.release ?? this.own;
+  /** The migrations that all tenants of a group should get. */
+  newestFor(group: number): MigrationList {
+    return this.#viewFor(group).newest?.release ?? this.own;
   }
 
   /** See `RunSpec`. */
@@ -143,20 +145,51 @@ export class Deploys {
   }
 
   /**
+   * Call it when a call arrives, and again when it begins to run, since a release may be withdrawn meanwhile.
+   *
+   * @param wanted The migrations that the run would give its tenant
+   * @throws {FlotillaError} NotReady if this member's code or those migrations must not meet the group's tenants
+   */
+  checkMayRun(group: number, wanted: MigrationList = this.own): void {
+    const { node, rollout } = this.#member;
+    if (!rollout.mayRun(group) && leads(node, group)) {
+      const others = peersOf(node)?.connected() ?? [];
+      this.#code.handOver(
+        group,
+        others.filter((id) => this.#isUp(id) && this.releaseOf(id) !== undefined),
+      );
+    }
+    rollout.check(group);
+    if (wanted.schema === this.own.schema) return;
+    const alike = [...this.#viewFor(group).newer.values()].filter(({ release }) => release.schema === wanted.schema);
+    if (alike.length > 0 && alike.every(({ isBarred }) => isBarred))
+      throw notReady('the release of the call was withdrawn meanwhile');
+  }
+
+  /**
    * The release that a call needs, if that is newer than this member's. A call that does not come from a member may
    * come from a page of any release, so it needs the newest.
    *
    * @param id That of its member's release, if it has one
    * @throws {FlotillaError} NotReady, InvalidConfig
    */
-  newerFor(id: number): NewerRelease | undefined {
-    const { ids, newer, newest } = this.#viewed();
+  newerFor(id: number, group: number): NewerRelease | undefined {
+    const { firstDeploys, newer, newest, barred } = this.#viewFor(group);
+    const isMixed = firstDeploys.size > (firstDeploys.has(this.own.id) ? 1 : 0);
     // Until its check, this member cannot tell which release is newer. The check needs only one group's majority.
-    if (this.state.kind === 'refused' || ids.size > 1) this.checkAccepted();
-    if (id < RELEASE_IDS_FROM) return newest;
-    if (ids.has(id)) return newer.get(id);
+    if (this.state.kind === 'refused' || isMixed) this.checkAccepted();
+    this.checkMayRun(group);
+    if (id < RELEASE_IDS_FROM) return newest ?? barred;
+    if (id === this.own.id || firstDeploys.has(id)) return newer.get(id);
     void this.#others.refresh();
     throw notReady('the release of the calling member has not passed its check yet');
+  }
+
+  /** Records a call that needs no newer release. @param id See `newerFor` */
+  noteCall(call: Call, id: number, group: number): void {
+    const { firstDeploys } = this.#viewFor(group);
+    const firstDeploy = firstDeploys.get(id) ?? firstDeploys.get(this.own.id);
+    if (firstDeploy !== undefined) this.known.note(call, firstDeploy);
   }
 
   /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
@@ -192,38 +225,40 @@ export class Deploys {
     return { ...this.own, deploy, firstDeploy, reverted: record?.reverted.map(({ id }) => id) ?? [] };
   }
 
-  #viewed(): View {
-    if (this.#view !== undefined) return this.#view;
-    const [own, others] = [this.#accepted, this.#others.all];
-    const newer = new Map<number, NewerRelease>();
-    for (const [, release] of others) {
-      if (own === undefined || release.id === own.id || newer.has(release.id)) continue;
-      const given = includesAll(own.migrations, release.migrations) ? undefined : release;
-      const isAhead = isNewer(release, own);
-      // When a deploy takes a migration back and adds code, each of the two releases has what the other lacks.
-      const isBeside = given !== undefined || (release.firstDeploy > own.firstDeploy && release.schema !== own.schema);
-      if (!isAhead && !isBeside) continue;
-      const holders = isAhead ? others.filter(([, each]) => each.id === release.id || isNewer(each, release)) : [];
-      const args = new NewerArguments(own, release, this.seenArguments);
-      newer.set(release.id, { release, given, members: holders.map(([id]) => id), args });
-    }
-    const all = [...newer.values()].filter(({ members }) => members.length > 0);
-    return (this.#view = {
-      ids: new Set([this.own.id, ...others.map(([, { id }]) => id)]),
-      newer,
-      newest: all.reduce(
-        (best, each) => (best === undefined || isNewer(each.release, best.release) ? each : best),
-        all[0],
-      ),
-      olderMembers: others.flatMap(([id, release]) => (own !== undefined && isNewer(own, release) ? [id] : [])),
-    });
+  #releasesChanged(): void {
+    const { rollout, runtime } = this.#member;
+    rollout.changes++;
+    const [own, others] = [this.#accepted, this.#others.all.map(([, release]) => release)];
+    if (own !== undefined) this.#mixed.update(own, others, runtime.now());
+    // The first call of a newer release would otherwise wait for this read.
+    if (this.#viewFor(USUAL_GROUP).newer.size > 0) void Promise.allSettled([this.known.refresh()]);
+  }
+
+  #viewFor(group: number): ReleaseView {
+    const { rollout } = this.#member;
+    if (this.#viewedChanges !== rollout.changes) this.#views.clear();
+    this.#viewedChanges = rollout.changes;
+    const isCanary = rollout.isCanary(group);
+    const view =
+      this.#views.get(isCanary) ??
+      viewOf({
+        own: this.#accepted,
+        others: this.#others.all,
+        mayRun: (id) => rollout.mayRun(group, id),
+        known: this.known,
+      });
+    this.#views.set(isCanary, view);
+    return view;
   }
 }
 
 /** For a call that only a newer release can run. */
-export function needsNewerRelease({ name }: Pick<Call, 'name'>, obstacle: string): Error {
-  const reason = `${shown(name)} ${obstacle}, and no replica of this tenant has that release yet`;
-  const advice =
-    'Call it again when the deploy has reached more members. To avoid this, add it in one deploy, and use it in the next';
-  return invalidArgument('name', `${reason}; nothing was done. ${advice}`);
+export function needsNewerRelease({ name }: Pick<Call, 'name'>, obstacle: string, { isBarred }: NewerRelease): Error {
+  const [cause, advice] = isBarred
+    ? ['the newer release is withdrawn, or held to other tenants', 'Promote that release, or replace it on its members']
+    : [
+        'no replica of this tenant has the newer release yet',
+        'Call it again when the deploy has reached more members. To avoid this, add it in one deploy, and use it in the next',
+      ];
+  return invalidArgument('name', `${shown(name)} ${obstacle}, and ${cause}; nothing was done. ${advice}`);
 }

@@ -1,15 +1,35 @@
-import { list, nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
+import { list, nothing, optional, struct, trailing, utf8, varint } from '@flotilla/bytes/internal';
 import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { DatabaseMember } from '../tenant-member.js';
-import { DEPLOYED_RELEASE, type DeployedRelease, type Release } from './release.js';
+import { DEPLOYED_RELEASE, type DeployedRelease, type Release, type ReleaseFile } from './release.js';
+
+/** A release with more files does not tell them. */
+const FILES_MAX = 4_096;
+
+/** What only a member with level 11 gets. */
+interface Details extends Pick<Release, 'name' | 'files'> {
+  /** The record of the rollout, as JSON. So no member learns of a held release before it learns of the hold. */
+  readonly rollout: string;
+}
+
+interface Answer {
+  readonly release: DeployedRelease;
+  readonly details?: Details | undefined;
+}
+
+const DETAILS = struct<Details>({
+  name: optional(utf8()),
+  files: optional(list(struct<ReleaseFile>({ path: utf8(), digest: varint }))),
+  rollout: utf8(),
+});
 
 /** The question has the ids of the migrations that the asker has. Their text is left out of the answer. */
-const ASK_RELEASE: RequestKind<readonly string[], DeployedRelease | undefined> = {
+const ASK_RELEASE: RequestKind<readonly string[], Answer | undefined> = {
   id: RequestId.TenantRelease,
   name: 'ask for the release of tenants',
   question: list(utf8()),
-  answer: optional(DEPLOYED_RELEASE),
+  answer: optional(struct<Answer>({ release: DEPLOYED_RELEASE, details: trailing(DETAILS) })),
 };
 
 const ANNOUNCE_RELEASE: RequestKind<{ readonly member: number }, undefined> = {
@@ -43,13 +63,23 @@ export class MemberReleases {
     this.#changed = changed;
     const { database, requests } = member;
     requests.serve(database, ASK_RELEASE, async (ids, from) => {
-      const [release, known] = [accepted(), new Set(ids)];
-      const migrations = release?.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each)) ?? [];
-      const level = peersOf(member.node)?.understoodLevelOf(from) ?? 0;
-      const code = level >= FeatureLevel.codeDigests ? release?.code : undefined;
-      return release && { ...release, migrations, code };
+      const release = accepted();
+      return release && this.#answerWith(release, new Set(ids), peersOf(member.node)?.understoodLevelOf(from) ?? 0);
     });
     requests.serve(database, ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
+  }
+
+  #answerWith(own: DeployedRelease, known: ReadonlySet<string>, level: number): Answer {
+    const migrations = own.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each));
+    if (level < FeatureLevel.rollouts)
+      return { release: { ...own, migrations, code: level >= FeatureLevel.codeDigests ? own.code : undefined } };
+    const { name, files = [] } = own;
+    const rollout = JSON.stringify(this.#member.rollout.record);
+    return {
+      // Further fields follow, so this one cannot be left out.
+      release: { ...own, migrations, code: own.code ?? 0 },
+      details: { name, files: files.length > FILES_MAX ? undefined : own.files, rollout },
+    };
   }
 
   /** By member. */
@@ -98,9 +128,14 @@ export class MemberReleases {
     const known = this.#known.get(member);
     // A slower question may have reached it before its check had ended.
     if (known?.release !== undefined && known.hostEpoch === hostEpoch) return;
-    const migrations =
-      answer?.migrations.map((each) => ({ ...each, text: each.text || (texts.get(each.id) ?? '') })) ?? [];
-    this.#known.set(member, { hostEpoch, release: answer && { ...answer, migrations }, askedAt: runtime.now() });
+    this.#member.rollout.adopt(answer?.details?.rollout, false);
+    this.#known.set(member, { hostEpoch, release: answer && releaseIn(answer, texts), askedAt: runtime.now() });
     this.#changed();
   }
+}
+
+/** @param texts Those of this member's migrations, by id */
+function releaseIn({ release, details }: Answer, texts: ReadonlyMap<string, string>): DeployedRelease {
+  const migrations = release.migrations.map((each) => ({ ...each, text: each.text || (texts.get(each.id) ?? '') }));
+  return { ...release, migrations, code: release.code || undefined, name: details?.name, files: details?.files };
 }

@@ -2,15 +2,29 @@ import { compare, type FlotillaClient, missing, op } from '@flotilla/client';
 import { peersOf } from '@flotilla/cluster/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, shutdown, toFlotillaError } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE, headKeyOf } from '@flotilla/protocol/internal';
+import {
+  DEFAULT_MACHINE,
+  DEPLOY_RECORD_PREFIX,
+  DIRECTORY_KEYSPACE,
+  headKeyOf,
+  ROLLOUT_KEY,
+} from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
 import { nameOfMachine } from '../format/tenant-errors.js';
 import { recordIn } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import { type DeployRecord, hasNewMigrations, newMigrationsOf, RECORD_PREFIX, withDeploy } from './deploy-record.js';
+import {
+  baseOf,
+  type DeployRecord,
+  hasNewMigrations,
+  isNewDeploy,
+  newMigrationsOf,
+  withDeploy,
+} from './deploy-record.js';
 import { checkAgainst, checkRenames } from './deploy-rules.js';
 import type { JointVerdict } from './joint-verdict.js';
+import type { KnownCalls } from './known-calls.js';
 import { someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
 import { checkNotRenamed } from './renamed-database.js';
@@ -19,6 +33,8 @@ import { checkNotRenamed } from './renamed-database.js';
 const PAUSES = { firstMs: 20, maxMs: 1_000 };
 /** The time for one read of the record (ms). */
 const READ_MS = 3_000;
+
+type Stored = NonNullable<Awaited<ReturnType<FlotillaClient['get']>>>;
 
 /** Where the release of this member stands. While it is `trying`, it runs new migrations on copies. */
 export type ReleaseState =
@@ -34,10 +50,12 @@ export class ReleaseCheck {
   state: ReleaseState = { kind: 'checking' };
   readonly #member: DatabaseMember;
   readonly #release: Release;
+  readonly #known: KnownCalls;
   readonly #scratch: string;
   #hasPassedTrial = false;
 
-  constructor(member: DatabaseMember, release: Release, scratch: string) {
+  constructor(member: DatabaseMember, release: Release, known: KnownCalls, scratch: string) {
+    this.#known = known;
     this.#member = member;
     this.#release = release;
     this.#scratch = scratch;
@@ -65,17 +83,23 @@ export class ReleaseCheck {
     throw failure;
   }
 
-  /** Resolves to false if another member has changed the record meanwhile. */
+  /** Resolves to false if another member or an operator has changed a record meanwhile. */
   async #attempt(client: FlotillaClient, joint: JointVerdict): Promise<boolean> {
-    const [{ node, signal, database }, release] = [this.#member, this.#release];
-    const key = RECORD_PREFIX + database;
+    const [{ node, signal, database, rollout }, release] = [this.#member, this.#release];
+    const key = DEPLOY_RECORD_PREFIX + database;
     const call = { keyspace: DIRECTORY_KEYSPACE, signal };
-    const stored = await client.get(key, { ...call, timeoutMs: READ_MS }).catch(async (error: unknown) => {
+    const read = (consistency: 'linearizable' | 'stale'): Promise<(Stored | undefined)[]> =>
+      Promise.all([key, ROLLOUT_KEY].map((each) => client.get(each, { ...call, timeoutMs: READ_MS, consistency })));
+    const [stored, storedRollout] = await read('linearizable').catch(async (error: unknown) => {
       // Any replica can tell that this is only a restart, which must not wait for a majority of their group.
-      const last = await client.get(key, { ...call, timeoutMs: READ_MS, consistency: 'stale' });
-      if (last?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
+      const last = await read('stale');
+      if (last[0]?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
+      // That replica may lag, so the other members are asked too.
+      await rollout.keepUp();
       return last;
     });
+    rollout.adopt(storedRollout?.text(), true);
+    this.#known.start(client);
     let record = stored?.json<DeployRecord>();
     // A restart is not a deploy, even if other members have a later release by now.
     if (record?.members[node.nodeId]?.release !== release.id) {
@@ -88,11 +112,12 @@ export class ReleaseCheck {
         peersOf(node)
           ?.all()
           .map(({ id }) => id) ?? [];
+      if (record !== undefined && isNewDeploy(record, release))
+        await this.#known.forgetBetween(client, [baseOf(record, release), record.deploy + 1]);
       record = withDeploy(record, release, { member: node.nodeId, members });
-      const isUnchanged = stored === undefined ? missing(key) : compare(key, 'version', '=', stored.version);
       const { succeeded } = await client
         .txn()
-        .if(isUnchanged)
+        .if(isUnchanged(key, stored), isUnchanged(ROLLOUT_KEY, storedRollout))
         .do(op.put(key, JSON.stringify(record)))
         .commit(call);
       if (!succeeded) return false;
@@ -112,7 +137,10 @@ export class ReleaseCheck {
     }
   }
 
-  /** Without tenants, no migration has run, so none can conflict. */
+  /**
+   * Without tenants, no migration has run, so none can conflict. The checks of schemas and triggers are only for a new
+   * deploy. They must stop neither a team that goes back, nor one that upgrades Flotilla.
+   */
   async #examine(client: FlotillaClient, record: DeployRecord | undefined): Promise<void> {
     const [member, release] = [this.#member, this.#release];
     const isNew = record !== undefined && isNewDeploy(record, release);
@@ -130,12 +158,8 @@ export class ReleaseCheck {
   }
 }
 
-/**
- * The checks of schemas, triggers and renames are only for a release that the cluster has never run. They must stop
- * neither a team that goes back, nor one that upgrades Flotilla.
- */
-function isNewDeploy(record: DeployRecord, release: Release): boolean {
-  return !record.firstDeploys.some(([id]) => id === release.id || id === release.legacyId);
+function isUnchanged(key: string, stored: Stored | undefined): ReturnType<typeof missing> {
+  return stored === undefined ? missing(key) : compare(key, 'version', '=', stored.version);
 }
 
 function refusal(cause: FlotillaError<'InvalidConfig'>, database: string): FlotillaError {

@@ -32,7 +32,7 @@ test.for<[string, string, number]>([
 test('an upgrade of Flotilla makes no release newer, but the next change that only the new id shows does', () => {
   let record: DeployRecord | undefined;
   const start = (member: number, id: number, legacyId?: number): DeployedRelease => {
-    const release = { id, ...(legacyId && { legacyId }), schema: 1, migrations: [], functions: [] };
+    const release = { id, ...(legacyId && { legacyIds: [legacyId] }), schema: 1, migrations: [], functions: [] };
     record = withDeploy(record, release, { member, members: [1, 2, 3] });
     return { ...release, deploy: record.deploy, firstDeploy: firstDeployOf(record, release)!, reverted: [] };
   };

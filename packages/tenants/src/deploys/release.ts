@@ -2,9 +2,6 @@
 import { type Codec, flag, list, struct, trailing, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { includesAll, type MigrationIdentity } from './migration-identity.js';
 
-/** The ids of releases begin here. A call carries one in the place of a typed machine's version, which is lower. */
-export const RELEASE_IDS_FROM: number = 2 ** 32;
-
 /** More than a call can have. */
 export const ANY_PARAMETERS: number = 2 ** 30;
 
@@ -28,21 +25,28 @@ export interface FunctionOutline {
   readonly name: string;
   /** After `db`. With a rest parameter, `ANY_PARAMETERS`. */
   readonly parameters: number;
-  /** See `wordsOf`. */
+  /** See `wordsOf`. They rank two releases, and members of Flotilla 0.10 look for new properties among them. */
   readonly words: readonly string[];
+}
+
+/** A file by its path from the folder of `module`, or a package by its name. */
+export interface ReleaseFile {
+  readonly path: string;
+  readonly digest: number;
 }
 
 export interface Release extends MigrationList {
   /** A digest of the migrations, the code and the name. */
   readonly id: number;
-  /** The id that Flotilla 0.9 gives the same program. Only its own member knows it. */
-  readonly legacyId?: number;
-  /** The option `release`. Only its own member knows it. */
+  /** The ids that Flotilla 0.10 and 0.9 give the same program. Only its own member knows them. */
+  readonly legacyIds?: readonly number[];
+  /** A digest of the code alone. Only its own member knows it. */
+  readonly digest?: number;
+  /** The option `release`. Members of Flotilla 0.10 do not tell it. */
   readonly name?: string | undefined;
-  /**
-   * Releases with the same number here have the same functions. It is a digest of the files of `module`, or else of the
-   * name. It is undefined without both, and for a member of Flotilla 0.9.
-   */
+  /** With `module`: its files, and the packages that those import. Members of Flotilla 0.10 do not tell them. */
+  readonly files?: readonly ReleaseFile[] | undefined;
+  /** Flotilla 0.10 takes releases with the same number here for the same code. */
   readonly code?: number | undefined;
   readonly functions: readonly FunctionOutline[];
 }
@@ -58,7 +62,9 @@ export interface DeployedRelease extends Release {
 }
 
 const texts = list(utf8());
-export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<Omit<DeployedRelease, 'legacyId' | 'name'>>({
+export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
+  Omit<DeployedRelease, 'legacyIds' | 'digest' | 'name' | 'files'>
+>({
   id: varint,
   deploy: varint,
   firstDeploy: varint,

@@ -1,9 +1,9 @@
 // The name of a database is part of the key of each tenant. Under another name it would start empty, and take writes.
 import type { FlotillaClient } from '@flotilla/client';
 import { invalidConfig, shown } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, DEPLOY_RECORD_PREFIX, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
 import type { DatabaseMember } from '../tenant-member.js';
-import { type DeployRecord, RECORD_PREFIX } from './deploy-record.js';
+import type { DeployRecord } from './deploy-record.js';
 import type { Release } from './release.js';
 
 /**
@@ -19,8 +19,8 @@ export async function checkNotRenamed(
   names: readonly string[],
 ): Promise<void> {
   const ids = new Set(migrations.flatMap(({ id, otherIds }) => [id, ...otherIds]));
-  for await (const pair of client.scan({ prefix: RECORD_PREFIX }, { keyspace: DIRECTORY_KEYSPACE, signal })) {
-    const [name, record] = [pair.keyText().slice(RECORD_PREFIX.length), pair.json<DeployRecord>()];
+  for await (const pair of client.scan({ prefix: DEPLOY_RECORD_PREFIX }, { keyspace: DIRECTORY_KEYSPACE, signal })) {
+    const [name, record] = [pair.keyText().slice(DEPLOY_RECORD_PREFIX.length), pair.json<DeployRecord>()];
     // `MachineTable` guards the name `default`, also for typed machines.
     if (names.includes(name) || name === DEFAULT_MACHINE) continue;
     const isAlike = record.migrations.some(({ id }) => ids.has(id)) || record.migrations.length + ids.size === 0;

@@ -33,8 +33,15 @@ export class CallMeter {
   /** By event and function. `until` is by the monotonic clock. */
   readonly #quiet = new Map<string, { readonly until: number; skipped: number }>();
 
+  /** The calls since an operator began to hold the next release. Undefined while none is held. */
+  canaryCounts: { calls: number; failures: number } | undefined;
+
   constructor(member: DatabaseMember) {
     this.#member = member;
+    const { rollout } = member;
+    rollout.onChange(() => {
+      this.canaryCounts = rollout.record.canary && (this.canaryCounts ?? { calls: 0, failures: 0 });
+    });
   }
 
   record(key: string, spec: MeteredCalls, run: Pick<Run, 'outcomes' | 'calls'>): void {
@@ -60,8 +67,9 @@ export class CallMeter {
   /** The first call of a recorded run has returned, and the leader has then refused its change. */
   refusedAfterRun({ kind, requests: [first] }: MeteredCalls, { outcomes }: Pick<Run, 'outcomes'>): void {
     const [call, outcome] = [first && callsOf(kind, first)[0], outcomes[0]?.[0]];
-    if (this.#isCounted(call) && outcome !== undefined && isReturned(outcome))
-      this.#member.work().countRefusal(this.#member.database, call.kind);
+    if (!this.#isCounted(call) || outcome === undefined || !isReturned(outcome)) return;
+    this.#member.work().countRefusal(this.#member.database, call.kind);
+    if (this.canaryCounts !== undefined) this.canaryCounts.failures++;
   }
 
   watch(key: string, spec: MeteredCalls, given: RunWatch): MeteredWatch {
@@ -103,6 +111,10 @@ export class CallMeter {
     const [{ database, node, usage, work }, { name, kind }] = [this.#member, call];
     work().countRun(database, kind, ms, hasSucceeded);
     usage.countCall(database, key, ms);
+    if (this.canaryCounts !== undefined) {
+      this.canaryCounts.calls++;
+      if (!hasSucceeded) this.canaryCounts.failures++;
+    }
     if (ms < SLOW_MS && sqlError === undefined) return;
     const fields = { database, key: publicKeyOf(key) ?? '', function: name };
     if (ms >= SLOW_MS)

@@ -1,6 +1,7 @@
 import { list, nothing, struct, varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
 import type { Deploys } from '../deploys/deploys.js';
+import type { Rollout } from '../deploys/rollout.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { leads, type TenantMember } from '../tenant-member.js';
 import type { TenantRunner } from './runner.js';
@@ -32,17 +33,23 @@ const DECLINED_MS = 5_000;
 
 /**
  * Keeps groups on the leaders that can serve them. A member cannot if its disk has no space for a WAL, if it has lost
- * all its threads, or if its release is on trial or was refused.
+ * all its threads, or if its release is on trial, refused, withdrawn, or held to other groups.
  */
 export class LeaderFitness {
   readonly #member: TenantMember;
   readonly #databases: readonly Database[];
   readonly #space: FreeSpace;
+  readonly #rollout: Rollout;
   readonly #declined = new Map<number, Declined & { readonly until: number }>();
   /** Since when this member declines each group. */
   #unfitSince: ReadonlyMap<number, number> = new Map();
 
-  constructor(member: TenantMember, space: FreeSpace, databases: readonly Database[]) {
+  constructor(
+    member: TenantMember,
+    { space, rollout }: { readonly space: FreeSpace; readonly rollout: Rollout },
+    databases: readonly Database[],
+  ) {
+    this.#rollout = rollout;
     this.#member = member;
     this.#databases = databases;
     this.#space = space;
@@ -61,18 +68,21 @@ export class LeaderFitness {
     const all = replicas.all();
     for (const replica of all) replica.hasLongRun = long.some(({ group }) => group === replica.group);
     this.#noteUnfitLeaders();
-    const unfit = this.#space.isExhausted || this.#databases.some(cannotRun) ? all : [];
+    const isBarred = ({ group }: { readonly group: number }): boolean => !this.#rollout.mayRun(group);
+    const unfit = this.#space.isExhausted || this.#databases.some(cannotRun) ? all : all.filter(isBarred);
     this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
     // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
-    const awaited = long.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
+    const awaited = long.filter((run) => !isBarred(run) && run.since < (this.#unfitSince.get(run.group) ?? -Infinity));
     if (unfit.length > 0) this.#decline(unfit, new Set(awaited.map(({ group }) => group)));
   }
 
   #noteUnfitLeaders(): void {
     const { runtime, replicas } = this.#member;
     for (const [member, { until }] of this.#declined) if (until <= runtime.now()) this.#declined.delete(member);
-    const older = this.#databases.flatMap(({ deploys }) => deploys.olderMembers);
-    for (const replica of replicas.all()) replica.unfitLeaders = [...older, ...this.#decliners(replica.group)];
+    for (const replica of replicas.all()) {
+      const older = this.#databases.flatMap(({ deploys }) => deploys.olderMembersFor(replica.group));
+      replica.unfitLeaders = [...older, ...this.#decliners(replica.group)];
+    }
   }
 
   #decliners(group: number): number[] {
@@ -91,7 +101,11 @@ export class LeaderFitness {
       if (busy.has(group) || !leads(node, group)) continue;
       const { members } = node.groupStatus(group);
       const fit = members.filter(
-        (id) => id !== node.nodeId && peers.isReachable(id) && !this.#decliners(group).includes(id),
+        (id) =>
+          id !== node.nodeId &&
+          peers.isReachable(id) &&
+          !this.#decliners(group).includes(id) &&
+          this.#rollout.mayRun(group, id),
       );
       const next = fit[Math.floor(runtime.random() * fit.length)];
       if (next !== undefined) void Promise.allSettled([node.transfer(group, next)]);

@@ -60,9 +60,9 @@ export class MemberCode {
    * @throws {FlotillaError} NotReady if any of them is a voter of the group, so that the caller tries again
    */
   handOver(group: number, candidates: readonly number[]): void {
-    const { node } = this.#member;
+    const { node, rollout } = this.#member;
     const { members, role } = node.groupStatus(group);
-    const voters = members.filter((voter) => candidates.includes(voter));
+    const voters = members.filter((voter) => candidates.includes(voter) && rollout.mayRun(group, voter));
     const next = voters[group % voters.length];
     if (next === undefined) return;
     if (role === 'leader' && !this.#handingOver.has(group)) {

@@ -49,6 +49,7 @@ export class MigrationWalks {
     if (!this.#walks.has(id)) {
       this.#parts.operations.checkLeads(group);
       this.#parts.deploys.checkAccepted();
+      this.#parts.deploys.checkMayRun(group);
     }
     const known = this.#walks.get(id);
     const progress = known?.progress ?? { checked: 0, migrated: 0, failed: 0, firstFailure: undefined, askedAt: 0 };
@@ -81,7 +82,7 @@ export class MigrationWalks {
   async #walk(group: number, progress: Progress): Promise<void> {
     const { runtime, node, replicas, signal } = this.#member;
     const replica = await replicas.caughtUp(node, group, signal);
-    const wanted = this.#parts.deploys.newest;
+    const wanted = this.#parts.deploys.newestFor(group);
     for (const [key, record] of replica.directory.allOf(this.#member.database)) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);

@@ -118,6 +118,11 @@ export class TenantOperations {
     return { group, key, replica, record: replica.directory.get(key), wanted };
   }
 
+  /** See `CallMeter`. */
+  get canaryCounts(): CallMeter['canaryCounts'] {
+    return this.#meter.canaryCounts;
+  }
+
   /** @throws {FlotillaError} NotReady */
   get work(): TenantWork {
     return this.#member.work();
@@ -200,6 +205,7 @@ export class TenantOperations {
     jobs: readonly ReadJob[],
   ): Promise<Pick<Run, 'outcomes' | 'runMs' | 'callerReaders'>> {
     const [{ runner }, { key }, { paths, record, needsCopy }] = [this.#member, tenant, file];
+    this.#deploys.checkMayRun(tenant.group);
     const watch = new QueryWatch(this, { key, pages: record.pages }, jobs, runner.blocks);
     const calls: Calls = queriesOf(jobs, watch);
     const spec = {
@@ -245,6 +251,7 @@ export class TenantOperations {
     const { node, runner, runtime } = this.#member;
     const { group, key, replica, record } = tenant;
     const [mustMigrate, version, base] = [this.mustMigrate(tenant), this.#newVersion(), record?.version ?? 0];
+    this.#deploys.checkMayRun(group, tenant.wanted);
     const isMigration = mustMigrate && record !== undefined;
     if (isMigration) this.checkLeads(group);
     const attempt = { version: base, schema: tenant.wanted.schema };
@@ -264,6 +271,7 @@ export class TenantOperations {
       isWanted: (call, forMs) => given.isWanted(call, forMs),
       checkBeforeRun: () => {
         if (!isUnchanged(tenant)) throw changedMeanwhile();
+        this.#deploys.checkMayRun(group, tenant.wanted);
         given.checkBeforeRun();
       },
       threadGivenUp: (call, isStillRunning) => {
@@ -324,6 +332,7 @@ export class TenantOperations {
   /** Reads and migrates a file that is to replace the tenant. */
   async load(tenant: PreparedTenant, spec: Pick<LoadSpec, 'path' | 'baseline'>): Promise<Ran> {
     this.#deploys.checkAccepted();
+    this.#deploys.checkMayRun(tenant.group, tenant.wanted);
     const usual = this.#limits.of(tenant);
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, tenant.record?.pages ?? 0) };

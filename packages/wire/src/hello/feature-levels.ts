@@ -134,7 +134,12 @@ export const FeatureLevel = {
   fileReports: 10,
   /** A backup may ask for fingerprints of keys and hashes of pages, and for parts of both. */
   incrementalBackups: 10,
+
+  // Level 11 is release 0.11.0.
+  /** A release can be held or withdrawn. It comes with its name and its files for a member that has this level. */
+  rollouts: 11,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */
 export const MERGED_REQUESTS_LEVEL: typeof FeatureLevel.mergedRequests = 7;
+export const ROLLOUTS_LEVEL: typeof FeatureLevel.rollouts = 11;

@@ -89,6 +89,7 @@ export const RequestId = {
   EraseFiles: 121,
   EraseQuota: 122,
   TenantKeptPages: 123,
+  TenantRollout: 124,
 } as const;
 
 export interface RequestSender {

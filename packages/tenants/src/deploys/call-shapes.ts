@@ -1,0 +1,154 @@
+// The shape of a function's calls: which arguments they have had, and which properties at each depth. It holds no
+// values. Names can be data too, such as the addresses that are the keys of an object, so it holds only their hashes.
+
+/** A place with more names than this is taken for a dictionary, in which any name fits. */
+const PLACE_NAMES_MAX = 128;
+/** If a function has more names than this, its place with the most names becomes a dictionary too. */
+const FUNCTION_NAMES_MAX = 1_024;
+/** Properties below this many objects are not compared. */
+const DEPTH_MAX = 8;
+/** The only name in a dictionary. */
+const ANY_NAME = 0;
+
+/** A function, an argument or a property. */
+export interface Shape {
+  /** The earliest release that has had it, by the number of its first deploy. */
+  since: number;
+  /** By the hash of their names. The name of an argument is its position. */
+  readonly parts: Map<number, Shape>;
+}
+
+/** As JSON: `since`, and then the hash and the shape of each part. */
+export type StoredShape = readonly [since: number, ...parts: (readonly [name: number, shape: StoredShape])[]];
+
+const NOTHING: Shape = emptyShape();
+
+export function emptyShape(since: number = 0): Shape {
+  return { since, parts: new Map() };
+}
+
+/**
+ * Describes the first argument or property that no call has had up to a release. Undefined if there is none.
+ *
+ * @param declared The function has parameters for this many arguments. Only their properties need to be known
+ */
+export function unknownPartOf(
+  shape: Shape | undefined,
+  args: readonly unknown[],
+  release: number,
+  declared: number = 0,
+): { readonly position: number; readonly property?: string } | undefined {
+  for (const [position, value] of args.entries()) {
+    if (value === undefined) continue;
+    const part = partOf(shape ?? NOTHING, String(position));
+    if (position >= declared && (part === undefined || part.since > release)) return { position };
+    const property = unknownPropertyOf(part ?? NOTHING, value, release, 1);
+    if (property !== undefined) return { position, property };
+  }
+  return undefined;
+}
+
+function unknownPropertyOf(shape: Shape, value: unknown, release: number, depth: number): string | undefined {
+  if (depth > DEPTH_MAX) return undefined;
+  return firstOfProperties(value, (name, inner) => {
+    const part = partOf(shape, name);
+    return part === undefined || part.since > release ? name : unknownPropertyOf(part, inner, release, depth + 1);
+  });
+}
+
+/** Adds the arguments of a call that a release has made. */
+export function addCall(shape: Shape, args: readonly unknown[], release: number): void {
+  const add = (place: Shape, name: string, value: unknown, depth: number): undefined => {
+    const part = addPart(place, hashOf(name), release);
+    if (depth <= DEPTH_MAX) firstOfProperties(value, (inner, each) => add(part, inner, each, depth + 1));
+  };
+  for (const [position, value] of args.entries()) if (value !== undefined) add(shape, String(position), value, 1);
+  limitNames(shape);
+}
+
+/** Adds the parts of another shape of the same function. */
+export function addShape(shape: Shape, other: Shape): void {
+  addParts(shape, other);
+  limitNames(shape);
+}
+
+/** Removes the parts that only certain releases have had. */
+export function removeParts(shape: Shape, isRemoved: (since: number) => boolean): void {
+  for (const [name, part] of shape.parts) {
+    if (isRemoved(part.since)) shape.parts.delete(name);
+    else removeParts(part, isRemoved);
+  }
+}
+
+export function storedShapeOf({ since, parts }: Shape): StoredShape {
+  return [since, ...[...parts].map(([name, part]) => [name, storedShapeOf(part)] as const)];
+}
+
+export function shapeOfStored([since, ...parts]: StoredShape): Shape {
+  return { since, parts: new Map(parts.map(([name, part]) => [name, shapeOfStored(part)])) };
+}
+
+function partOf({ parts }: Shape, name: string): Shape | undefined {
+  return parts.get(ANY_NAME) ?? parts.get(hashOf(name));
+}
+
+function addParts(place: Shape, other: Shape): void {
+  for (const [name, part] of other.parts) addParts(addPart(place, name, part.since), part);
+}
+
+function addPart(place: Shape, name: number, since: number): Shape {
+  const { parts } = place;
+  const isFull = !parts.has(name) && parts.size >= PLACE_NAMES_MAX;
+  if (!parts.has(ANY_NAME) && (name === ANY_NAME || isFull)) makeDictionary(place, since);
+  const part = parts.get(ANY_NAME) ?? parts.get(name) ?? emptyShape(since);
+  if (!parts.has(ANY_NAME)) parts.set(name, part);
+  part.since = Math.min(part.since, since);
+  return part;
+}
+
+/** A release that has had only a few of the names cannot be trusted with any other. So the median decides. */
+function makeDictionary(place: Shape, latest: number): void {
+  const named = [...place.parts.values()].toSorted((one, other) => one.since - other.since);
+  const any = emptyShape(named[Math.floor(named.length / 2)]?.since ?? latest);
+  for (const part of named) addParts(any, part);
+  place.parts.clear();
+  place.parts.set(ANY_NAME, any);
+}
+
+function limitNames(shape: Shape): void {
+  for (let places = placesIn(shape); places.length > FUNCTION_NAMES_MAX + 1; places = placesIn(shape)) {
+    const widest = places.reduce((best, each) => (each.parts.size > best.parts.size ? each : best));
+    makeDictionary(widest, widest.since);
+  }
+}
+
+function placesIn(shape: Shape): Shape[] {
+  return [shape, ...[...shape.parts.values()].flatMap(placesIn)];
+}
+
+/**
+ * Visits the properties of an object, or those of the objects in a collection, until a visit returns something. A
+ * property that is undefined counts as missing.
+ */
+function firstOfProperties<T>(value: unknown, visit: (name: string, value: unknown) => T | undefined): T | undefined {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined;
+  if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+    for (const item of value.values()) {
+      const found = firstOfProperties(item, visit);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+  for (const [name, inner] of Object.entries(value)) {
+    const found = inner === undefined ? undefined : visit(name, inner);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** FNV-1a (Fowler, Noll and Vo) over the code units. It is stored, so it must not change. */
+function hashOf(name: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+  return hash >>> 0 || 1;
+}

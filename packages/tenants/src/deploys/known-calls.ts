@@ -1,0 +1,187 @@
+// The calls that an application has made, which its cluster keeps as JSON in the directory keyspace.
+import { compare, type FlotillaClient, missing, op } from '@flotilla/client';
+import { decodeValue } from '@flotilla/machine-format/internal';
+import { type Call, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
+import type { DatabaseMember } from '../tenant-member.js';
+import {
+  addCall,
+  addShape,
+  emptyShape,
+  removeParts,
+  type Shape,
+  shapeOfStored,
+  type StoredShape,
+  storedShapeOf,
+  unknownPartOf,
+} from './call-shapes.js';
+
+/** The name of the database follows. */
+const KEY_PREFIX = 'calls/';
+/** The pause after a write, and after writes that have failed (ms). */
+const PAUSES = { firstMs: 250, maxMs: 60_000 };
+/** The time for one read (ms). */
+const READ_MS = 3_000;
+/** What was read is trusted to refuse a call for this long (ms). */
+const FRESH_MS = 1_000;
+/** The record's length in characters. Beyond it, a member stores no new names. */
+const RECORD_LENGTH_MAX = 500_000;
+
+/** The releases whose first deploys lie between these two were taken back. */
+type TakenBack = readonly [after: number, before: number];
+
+interface StoredCalls {
+  readonly functions: readonly (readonly [name: string, shape: StoredShape])[];
+  readonly takenBack?: TakenBack | undefined;
+}
+
+interface Calls {
+  readonly functions: Map<string, Shape>;
+  takenBack: TakenBack | undefined;
+}
+
+/** Records the shapes of one database's calls. It writes only if a name is new, and no call waits for that. */
+export class KnownCalls {
+  readonly #member: DatabaseMember;
+  #client: FlotillaClient | undefined;
+  #stored: Calls = { functions: new Map(), takenBack: undefined };
+  #readAt = -Infinity;
+  #reading: Promise<void> | undefined;
+  #unsaved = new Map<string, Shape>();
+  #isSaving = false;
+
+  constructor(member: DatabaseMember) {
+    this.#member = member;
+  }
+
+  /** Until this is called, it records nothing. */
+  start(client: FlotillaClient): void {
+    this.#client = client;
+  }
+
+  /** @param release The first deploy of the release that has made the call */
+  note(call: Call, release: number): void {
+    const args = argumentsOf(call);
+    const { functions, takenBack } = this.#stored;
+    if (unknownPartOf(functions.get(call.name), args, release) === undefined || isIn(takenBack, release)) return;
+    addCall(shapeIn(this.#unsaved, call.name), args, release);
+    if (!this.#isSaving && this.#client !== undefined) void this.#keepSaving();
+  }
+
+  /** See `unknownPartOf`. It goes by the last read. */
+  unknownPartOf(call: Call, release: number, declared: number): ReturnType<typeof unknownPartOf> {
+    return unknownPartOf(this.#stored.functions.get(call.name), argumentsOf(call), release, declared);
+  }
+
+  /** Reads the record, unless it has just done so. Rejects as a read does. */
+  async refresh(): Promise<void> {
+    const [client, { runtime }] = [this.#client, this.#member];
+    if (client === undefined || runtime.now() < this.#readAt + FRESH_MS) return;
+    const read = async (): Promise<void> => {
+      // An older state of the record only lacks names.
+      const stored = await this.#get(client).catch(() => this.#get(client, 'stale'));
+      this.#adopt(callsOf(stored?.json()));
+    };
+    await (this.#reading ??= read().finally(() => (this.#reading = undefined)));
+  }
+
+  /**
+   * Call it before the first deploy of a release, which must not inherit the names of releases that were taken back.
+   * Rejects as a write does.
+   */
+  async forgetBetween(client: FlotillaClient, takenBack: TakenBack): Promise<void> {
+    if (takenBack[1] - takenBack[0] > 1) await this.#update(client, (calls) => (calls.takenBack = takenBack));
+  }
+
+  /** Resolves when all is saved, or the member stops. */
+  async #keepSaving(): Promise<void> {
+    const { runtime, signal } = this.#member;
+    this.#isSaving = true;
+    for (let failures = 0; this.#unsaved.size > 0 && !signal.aborted;) {
+      const saved = this.#unsaved;
+      this.#unsaved = new Map();
+      try {
+        await this.#update(this.#client as FlotillaClient, ({ functions }) => addAll(functions, saved));
+        failures = 0;
+      } catch {
+        addAll(this.#unsaved, saved);
+        failures++;
+      }
+      await Promise.allSettled([delay(runtime, backoffMs(PAUSES, failures + 1), signal)]);
+    }
+    this.#isSaving = false;
+  }
+
+  async #update(client: FlotillaClient, change: (calls: Calls) => void): Promise<void> {
+    const { database, signal, runner } = this.#member;
+    const key = KEY_PREFIX + database;
+    for (;;) {
+      const stored = await this.#get(client);
+      const calls = callsOf(stored?.json());
+      change(calls);
+      for (const shape of calls.functions.values()) removeParts(shape, (since) => isIn(calls.takenBack, since));
+      let text = textOf(calls);
+      if (text.length > RECORD_LENGTH_MAX) {
+        const own = new Set([...runner.code.commands, ...runner.code.queries]);
+        text = textOf({ ...calls, functions: new Map([...calls.functions].filter(([name]) => own.has(name))) });
+      }
+      if (text === stored?.text() || text.length > RECORD_LENGTH_MAX) return this.#adopt(calls);
+      const { succeeded } = await client
+        .txn()
+        .if(stored === undefined ? missing(key) : compare(key, 'version', '=', stored.version))
+        .do(op.put(key, text))
+        .commit({ keyspace: DIRECTORY_KEYSPACE, signal });
+      if (succeeded) return this.#adopt(calls);
+    }
+  }
+
+  #get(
+    client: FlotillaClient,
+    consistency: 'linearizable' | 'stale' = 'linearizable',
+  ): ReturnType<FlotillaClient['get']> {
+    const { database, signal } = this.#member;
+    return client.get(KEY_PREFIX + database, { keyspace: DIRECTORY_KEYSPACE, signal, timeoutMs: READ_MS, consistency });
+  }
+
+  #adopt(calls: Calls): void {
+    this.#stored = calls;
+    this.#readAt = this.#member.runtime.now();
+  }
+}
+
+function callsOf({ functions, takenBack }: StoredCalls = { functions: [] }): Calls {
+  return { functions: new Map(functions.map(([name, shape]) => [name, shapeOfStored(shape)])), takenBack };
+}
+
+function textOf({ functions, takenBack }: Calls): string {
+  const stored: StoredCalls = {
+    functions: [...functions].map(([name, each]) => [name, storedShapeOf(each)]),
+    takenBack,
+  };
+  return JSON.stringify(stored);
+}
+
+function shapeIn(functions: Map<string, Shape>, name: string): Shape {
+  const shape = functions.get(name) ?? emptyShape();
+  functions.set(name, shape);
+  return shape;
+}
+
+function addAll(functions: Map<string, Shape>, others: ReadonlyMap<string, Shape>): void {
+  for (const [name, other] of others) addShape(shapeIn(functions, name), other);
+}
+
+function isIn(takenBack: TakenBack | undefined, release: number): boolean {
+  return takenBack !== undefined && takenBack[0] < release && release < takenBack[1];
+}
+
+/** The runner refuses arguments that cannot be read. */
+export function argumentsOf({ args }: Call): readonly unknown[] {
+  try {
+    const values = decodeValue(args);
+    return Array.isArray(values) ? values : [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,83 @@
+// What follows for one group from the releases that the members have now.
+import { hasSameCode, isSameBuild } from './differing-files.js';
+import type { KnownCalls } from './known-calls.js';
+import { includesAll } from './migration-identity.js';
+import { OlderCode } from './older-code.js';
+import { type DeployedRelease, isNewer, type MigrationList } from './release.js';
+
+/** A release that may have what this member's lacks. */
+export interface NewerRelease {
+  readonly release: DeployedRelease;
+  /** Undefined if this member has the same code. */
+  readonly olderCode: OlderCode | undefined;
+  /** Its migrations, unless this member has them all, or the release is barred. */
+  readonly given: MigrationList | undefined;
+  /** The members that have it, or a still newer one. Empty if this member's release ranks higher all the same. */
+  readonly members: readonly number[];
+  /** Whether it is withdrawn, or held to other groups. Its calls then run on this member's code and schema. */
+  readonly isBarred: boolean;
+}
+
+export interface ReleaseView {
+  /** By their ids. The other releases that members have are not in it. */
+  readonly newer: ReadonlyMap<number, NewerRelease>;
+  /** The newest of those that the group may meet. */
+  readonly newest: NewerRelease | undefined;
+  /** One that would be newer if it were not barred. Its pages and tenants may still make calls. */
+  readonly barred: NewerRelease | undefined;
+  /** A group that went to one of these would come back with the next call. */
+  readonly olderMembers: readonly number[];
+  /** By the id of each release that a member has: the first deploy of its build. */
+  readonly firstDeploys: ReadonlyMap<number, number>;
+}
+
+export interface ViewParts {
+  /** Undefined until it has passed its check. */
+  readonly own: DeployedRelease | undefined;
+  readonly others: readonly (readonly [member: number, release: DeployedRelease])[];
+  /** Whether another member may run the tenants of the group. */
+  readonly mayRun: (member: number) => boolean;
+  readonly known: Pick<KnownCalls, 'unknownPartOf'>;
+}
+
+export function viewOf({ own, others, mayRun, known }: ViewParts): ReleaseView {
+  const running = [...(own === undefined ? [] : [own]), ...others.map(([, release]) => release)];
+  const distinct = [...new Map(running.map((release) => [release.id, release])).values()];
+  const firstDeploys = new Map(
+    distinct.map((release) => {
+      const builds = distinct.filter((other) => other === release || isSameBuild(release, other, running));
+      return [release.id, Math.min(...builds.map(({ firstDeploy }) => firstDeploy))];
+    }),
+  );
+  const isOfOneBuild = (one: DeployedRelease, other: DeployedRelease): boolean =>
+    firstDeploys.get(one.id) === firstDeploys.get(other.id);
+  const isAhead = (one: DeployedRelease, other: DeployedRelease): boolean =>
+    !isOfOneBuild(one, other) && isNewer(one, other);
+  const fit = others.filter(([member]) => mayRun(member));
+  const newer = new Map<number, NewerRelease>();
+  if (own === undefined) return { newer, newest: undefined, barred: undefined, olderMembers: [], firstDeploys };
+  for (const release of distinct.filter((each) => !isOfOneBuild(each, own))) {
+    const given = includesAll(own.migrations, release.migrations) ? undefined : release;
+    // When a deploy takes a migration back and adds code, each of the two releases has what the other lacks.
+    const isBeside = given !== undefined || (release.firstDeploy > own.firstDeploy && release.schema !== own.schema);
+    if (!isAhead(release, own) && !isBeside) continue;
+    const isBarred = !fit.some(([, { id }]) => id === release.id);
+    const holders = fit.filter(([, each]) => isOfOneBuild(each, release) || isAhead(each, release));
+    newer.set(release.id, {
+      release,
+      olderCode: hasSameCode(own, release, running) ? undefined : new OlderCode(own, release, known),
+      given: isBarred ? undefined : given,
+      members: isAhead(release, own) && !isBarred ? holders.map(([id]) => id) : [],
+      isBarred,
+    });
+  }
+  const newestOf = (all: readonly NewerRelease[]): NewerRelease | undefined =>
+    all.reduce((best, each) => (best === undefined || isAhead(each.release, best.release) ? each : best), all[0]);
+  return {
+    newer,
+    newest: newestOf([...newer.values()].filter(({ members }) => members.length > 0)),
+    barred: newestOf([...newer.values()].filter(({ isBarred, release }) => isBarred && isAhead(release, own))),
+    olderMembers: others.flatMap(([id, release]) => (isAhead(own, release) ? [id] : [])),
+    firstDeploys,
+  };
+}

@@ -120,9 +120,9 @@ export interface TenantsReport {
     readonly name?: string;
     /** Why it was refused. */
     readonly reason?: string;
-    /** From release 0.11, and only if an operator has held or withdrawn the release of one of the member's databases. */
+    /** From release 0.11: set if the release of one of the member's databases is held or withdrawn. */
     readonly standing?: 'held' | 'withdrawn';
-    /** From release 0.11, and only during a canary: the calls that this member has run since it began, and those that failed. */
+    /** From release 0.11, during a hold: the calls that this member has run since then, and those that failed. */
     readonly calls?: number;
     readonly failures?: number;
     /** From release 0.11, and only while other members have other releases. */

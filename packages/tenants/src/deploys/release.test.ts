@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type DeployRecord, firstDeployOf, withDeploy } from './deploy-record.js';
+import { baseOf, type DeployRecord, firstDeployOf, withDeploy } from './deploy-record.js';
 import { type DeployedRelease, isNewer } from './release.js';
 
 const INDEX = { id: 'a', otherIds: [], name: '', reverts: [], schemaChanges: [], tables: [] } as never;
@@ -67,4 +67,26 @@ test.for<[string, string[], boolean]>([
     { ...after!, functions: [{ name: 'add', parameters: 1, words }] },
   ];
   expect([isNewer(other, one), isNewer(one, other)]).toEqual([isAhead, !isAhead]);
+});
+
+test.for<[string, string, number, number]>([
+  ['a release that all members have', '111 222', 9, 2],
+  ['a release that only one member got', '111 2', 9, 1],
+  ['going back', '111 222 111', 9, 1],
+  ['a commit that reverts', '111 222', 1, 1],
+  ['a change that no digest shows', '111 222', 2, 2],
+])('after %s (%s), a new release with the digest %i builds on deploy %i', ([, deploys, digest, base]) => {
+  const releaseOf = (id: number, code = id) => ({ id, digest: code, schema: 1, migrations: [], functions: [] });
+  let record: DeployRecord | undefined;
+  for (const round of deploys.split(' '))
+    for (const [at, id] of round.split('').entries())
+      record = withDeploy(record, releaseOf(Number(id)), { member: at + 1, members: [1, 2, 3] });
+  expect(baseOf(record!, releaseOf(9, digest))).toBe(base);
+});
+
+test('members of Flotilla 0.9 and 0.10 that run one program are as new as a member of this release', () => {
+  const deploy = (record: DeployRecord | undefined, member: number, id: number, legacyIds: number[]) =>
+    withDeploy(record, { id, legacyIds, schema: 1, migrations: [], functions: [] }, { member, members: [1, 2, 3] });
+  const record = deploy(deploy(deploy(undefined, 1, 9, []), 2, 10, [9]), 3, 11, [10, 9]);
+  expect(record.firstDeploys.map(([, first]) => first)).toEqual([1, 1, 1]);
 });

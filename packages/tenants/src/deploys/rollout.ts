@@ -1,6 +1,7 @@
 // Operators can hold a release to some groups, or withdraw it. Leaders run the code, so a member with such a release
 // keeps voting, but neither leads nor runs the tenants of the other groups.
 import { flag, struct, utf8, utf8Decode } from '@flotilla/bytes/internal';
+import type { ClusterNode } from '@flotilla/cluster';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import {
@@ -15,8 +16,13 @@ import {
   shownReleaseId,
   standingIn,
 } from '@flotilla/protocol/internal';
-import type { TenantMember } from '../tenant-member.js';
+import type { Replicas } from '../replica/replicas.js';
 import type { Release } from './release.js';
+
+interface RolloutMember {
+  readonly node: ClusterNode;
+  readonly replicas: Replicas;
+}
 
 interface Heard {
   /** As JSON. */
@@ -46,7 +52,7 @@ export class Rollout {
   changes = 0;
   /** False until this member knows that it has missed no change from before its start. It runs no tenant until then. */
   isCurrent = false;
-  readonly #member: TenantMember;
+  readonly #member: RolloutMember;
   readonly #releasesOf: (member: number) => readonly Release[];
   readonly #listeners = new Set<() => void>();
   /** By member: its process, and the version that it is known to have. */
@@ -55,7 +61,7 @@ export class Rollout {
   #storedVersion = 0;
 
   /** @param releasesOf Those of a member's databases, as far as they are known */
-  constructor(member: TenantMember, releasesOf: (member: number) => readonly Release[]) {
+  constructor(member: RolloutMember, releasesOf: (member: number) => readonly Release[]) {
     this.#member = member;
     this.#releasesOf = releasesOf;
     (servicesOf(member.node) as MemberServices).serveRequests(EXCHANGE, async (heard) => {

@@ -17,7 +17,7 @@ function shapeOf(calls: unknown[][], release = 1, shape = emptyShape()): Shape {
 }
 const fits = (shape: Shape, args: unknown[], release = 1): boolean => unknownPartOf(shape, args, release) === undefined;
 const withNames = (count: number, value: unknown = 1, prefix = 'user'): object =>
-  Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}@example.com`, value]));
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
 const nested = (depth: number, inner: object): object => (depth === 0 ? inner : { inner: nested(depth - 1, inner) });
 
 const ORDER = shapeOf([[{ billing: { zip: '1' }, shipping: {}, lines: [{ price: 1 }] }, 'note'], [{ gift: true }]]);
@@ -61,6 +61,20 @@ test('a place with more than 128 names takes any name, but the properties below 
     [false, false],
     [true, false],
   ]);
+});
+
+test.for<[string, boolean]>([
+  ['7', true],
+  ['2027-01-05', true],
+  ['grace@example.com', true],
+  ['c9bf9e57-1685-4c89-bafb-ff5af830be8a', true],
+  ['2fa', false],
+  ['@type', false],
+  ['total2027', false],
+  ['Home Phone', false],
+])('beside an address as a name, %s counts as known: %s', ([name, isKnown]) => {
+  expect(fits(shapeOf([[{ 'ada@example.com': 1 }]]), [{ [name]: 1 }])).toBe(isKnown);
+  expect(fits(shapeOf([[{ amount: 1 }]]), [{ [name]: 1 }])).toBe(false);
 });
 
 test('the names of a later release make a place take any name only from that release', () => {

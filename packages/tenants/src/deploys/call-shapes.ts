@@ -1,5 +1,5 @@
 // The shape of a function's calls: which arguments they have had, and which properties at each depth. It holds no
-// values. Names can be data too, such as the addresses that are the keys of an object, so it holds only their hashes.
+// values. Names can be data too, such as the users that are the keys of an object, so it holds only their hashes.
 
 /** A place with more names than this is taken for a dictionary, in which any name fits. */
 const PLACE_NAMES_MAX = 128;
@@ -9,6 +9,8 @@ const FUNCTION_NAMES_MAX = 1_024;
 const DEPTH_MAX = 8;
 /** The only name in a dictionary. */
 const ANY_NAME = 0;
+/** Numbers, dates, addresses and ids are data, which no function reads by name. They all count as this one name. */
+const DATA = { names: /^\d+(?:$|[^\p{L}\d])|.@|(?:\d\D*){6}/u, name: '@' };
 
 /** A function, an argument or a property. */
 export interface Shape {
@@ -51,7 +53,7 @@ export function unknownPartOf(
 function unknownPropertyOf(shape: Shape, value: unknown, release: number, depth: number): string | undefined {
   if (depth > DEPTH_MAX) return undefined;
   return firstOfProperties(value, (name, inner) => {
-    const part = partOf(shape, name);
+    const part = partOf(shape, nameOf(name));
     return part === undefined || part.since > release ? name : unknownPropertyOf(part, inner, release, depth + 1);
   });
 }
@@ -60,7 +62,7 @@ function unknownPropertyOf(shape: Shape, value: unknown, release: number, depth:
 export function addCall(shape: Shape, args: readonly unknown[], release: number): void {
   const add = (place: Shape, name: string, value: unknown, depth: number): undefined => {
     const part = addPart(place, hashOf(name), release);
-    if (depth <= DEPTH_MAX) firstOfProperties(value, (inner, each) => add(part, inner, each, depth + 1));
+    if (depth <= DEPTH_MAX) firstOfProperties(value, (inner, each) => add(part, nameOf(inner), each, depth + 1));
   };
   for (const [position, value] of args.entries()) if (value !== undefined) add(shape, String(position), value, 1);
   limitNames(shape);
@@ -86,6 +88,10 @@ export function storedShapeOf({ since, parts }: Shape): StoredShape {
 
 export function shapeOfStored([since, ...parts]: StoredShape): Shape {
   return { since, parts: new Map(parts.map(([name, part]) => [name, shapeOfStored(part)])) };
+}
+
+function nameOf(property: string): string {
+  return DATA.names.test(property) ? DATA.name : property;
 }
 
 function partOf({ parts }: Shape, name: string): Shape | undefined {

@@ -83,7 +83,13 @@ test('deleted rows, and then the whole cluster, come back from an encrypted buck
     await using member = await replicateSqlite({ ...deploy, listen, folder: `${home}/data`, backups });
     await member.ready();
     // It needs no secrets for the place of its own backups.
-    const report = await member.copyFrom(url, { key: 'trial', sourceKey: 'other', at: pointMs });
+    // The restored cluster may have a point of its own by now, so the earlier cluster must be named.
+    const report = await member.copyFrom(url, {
+      key: 'trial',
+      sourceKey: 'other',
+      at: pointMs,
+      cluster: client.clusterId,
+    });
     expect(report).toMatchObject({ backupAtMs: pointMs, point: { cluster: client.clusterId } });
     const restored = (await member.client()).machine();
     const names = ['acme', 'other', 'trial'].map((key) => restored.of(key, PATIENT).names?.());

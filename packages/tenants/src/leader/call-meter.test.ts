@@ -13,14 +13,18 @@ function metered() {
     countRun: (_: string, kind: string, ms: number, hasSucceeded: boolean) => counted.push([kind, ms, hasSucceeded]),
     countRefusal: (_: string, kind: string) => counted.push(kind),
   };
+  let changed = (): void => undefined;
+  const rollout = { record: {}, onChange: (listener: () => void) => (changed = listener) };
+  const setCanary = (canary: object | undefined): void => ((rollout.record = { canary }), changed());
   const member = {
+    rollout,
     database: 'shop',
     runtime: { now: () => 0 },
     runner: { code: { commands: ['f'], queries: ['f'] } },
     usage: { countCall: () => undefined },
     work: () => work,
   };
-  return { meter: new CallMeter(member as never), counted };
+  return { meter: new CallMeter(member as never), counted, setCanary };
 }
 
 test.for([
@@ -49,4 +53,17 @@ test('a refusal after the run counts only for a call that has returned', () => {
   for (const outcome of [returned(1), failureOutcome(REFUSAL)])
     meter.refusedAfterRun(twoOf('commands'), { outcomes: [[outcome]] });
   expect(counted).toEqual(['command']);
+});
+
+test('calls and failures are counted from the beginning of a hold until its end', () => {
+  const { meter, setCanary } = metered();
+  const run = { outcomes: [[returned(1)], [failureOutcome(CRASH)]] };
+  meter.record('a', twoOf('commands'), run);
+  setCanary({ groups: [4] });
+  meter.record('a', twoOf('commands'), run);
+  setCanary({ groups: [3, 4] });
+  meter.refusedAfterRun(twoOf('commands'), run);
+  expect(meter.canaryCounts).toEqual({ calls: 2, failures: 2 });
+  setCanary(undefined);
+  expect(meter.canaryCounts).toBeUndefined();
 });

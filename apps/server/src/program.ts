@@ -79,6 +79,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['keyspace', async () => (await import('./commands/keyspace.js')).keyspaceGroupCommand()],
   ['machine', async () => (await import('./commands/machine.js')).machineCommand()],
   ['tenant', async () => (await import('./commands/tenant.js')).tenantCommand()],
+  ['release', async () => (await import('./commands/release.js')).releaseCommand()],
   ['lock', async () => (await import('./commands/lock.js')).lockCommand()],
   ['locks', async () => (await import('./commands/locks.js')).locksCommand()],
   ['elect', async () => (await import('./commands/elect.js')).electCommand()],

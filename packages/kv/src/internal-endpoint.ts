@@ -36,3 +36,10 @@ export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';
 export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export { dataLimitBytes } from './quota/quota-bounds.js';
+export {
+  type MemberTenantsReport,
+  type ReleaseTotals,
+  releaseTotals,
+  type RolloutTotals,
+  rolloutTotals,
+} from './state-machine/release-totals.js';

@@ -15,6 +15,7 @@ export {
 export { releaseOf } from './health/node-problems.js';
 export { groupList, numberRanges, type Problem, type ProblemKind, timeText } from './health/problem.js';
 export { needsSecondLook, type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
-export { endangeredGroups } from './health/stop-check.js';
+export { endangeredGroups, groupsLeftWithoutRelease } from './health/stop-check.js';
 export { type BackupStanding, backupStanding } from './health/backup-problems.js';
-export { databaseTotals, tenantTotals } from './health/tenant-problems.js';
+export { blockedGroupProblems } from './health/rollout-problems.js';
+export { databaseTotals, type TenantTotals, tenantTotals } from './health/tenant-problems.js';

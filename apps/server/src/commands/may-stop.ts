@@ -1,7 +1,14 @@
 import type { NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
-import { endangeredGroups, groupList, idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
+import {
+  endangeredGroups,
+  groupList,
+  groupsLeftWithoutRelease,
+  idAndName,
+  nodeNames,
+  reportsOf,
+} from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
@@ -9,7 +16,9 @@ import { ExitCode, NotFound } from '../errors/exit-code.js';
 import { printResult } from '../output/print.js';
 import { memberOf } from './members.js';
 
-/** `flotilla may-stop`: whether every group would keep its majority, by the exit code, for scripts. */
+const NO_RELEASE_LEFT = 'no member would be left to run the tenants, since a release is held or withdrawn';
+
+/** `flotilla may-stop`: whether every group would keep serving, by the exit code, for scripts. */
 export function mayStopCommand(): Command {
   return clusterCommand('may-stop', 'check that these servers may stop now, all at once: exit code 0, or 6 if not')
     .argument('[servers...]', 'ids or names, or labels such as zone=a')
@@ -22,19 +31,25 @@ export function mayStopCommand(): Command {
         const labelled = servers.filter(isLabel).flatMap((label) => nodesWithLabel(answers, label));
         const stopping = [...new Set([...named.map(({ id }) => id), ...labelled])].sort((a, b) => a - b);
         const endangered = endangeredGroups(answers, new Set(stopping));
-        const mayStop = endangered.length === 0;
+        const withoutRelease = groupsLeftWithoutRelease(answers, new Set(stopping));
+        const mayStop = endangered.length === 0 && withoutRelease.length === 0;
         const names = nodeNames(answers);
         const list = (nodes: readonly number[]): string => nodes.map((node) => idAndName(node, names)).join(', ');
         const reasons = Map.groupBy(
           endangered,
           ({ left, needed }) => `${needed} of the voters must answer and be up to date; left: ${list(left) || 'none'}`,
         );
-        printResult(options, { mayStop, nodes: stopping, endangered }, [
-          mayStop
-            ? `yes: no group would lose its majority without ${list(stopping)}`
-            : `no: ${list(stopping)} must not stop now`,
-          ...[...reasons].map(([reason, some]) => `${groupList(some.map(({ group }) => group))}: ${reason}`),
-        ]);
+        printResult(
+          options,
+          { mayStop, nodes: stopping, endangered, ...(withoutRelease.length > 0 && { withoutRelease }) },
+          [
+            mayStop
+              ? `yes: no group would lose its majority without ${list(stopping)}`
+              : `no: ${list(stopping)} must not stop now`,
+            ...[...reasons].map(([reason, some]) => `${groupList(some.map(({ group }) => group))}: ${reason}`),
+            ...(withoutRelease.length === 0 ? [] : [`${groupList(withoutRelease)}: ${NO_RELEASE_LEFT}`]),
+          ],
+        );
         if (!mayStop) process.exitCode = ExitCode.refused;
       });
     });

@@ -15,6 +15,7 @@ import {
   releaseOf,
   reportsOf,
   databaseTotals,
+  type TenantTotals,
   tenantTotals,
   timeText,
   type TrailingReplica,
@@ -71,8 +72,7 @@ export function statusCommand(): Command {
         const isNamed = name !== DEFAULT_MACHINE || Object.keys(databases).length > 1;
         const where = `${isNamed ? `database ${printable(name)}: ` : ''}${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}`;
         line(where + tenantsText(totals));
-        for (const text of releaseLines(totals.releases, (node) => idAndName(node, names)))
-          line(isNamed ? `  ${text}` : text);
+        for (const text of releaseLines(totals, (node) => idAndName(node, names))) line(isNamed ? `  ${text}` : text);
       }
       if (backups !== undefined) line(printable(backupsText(backups)));
       for (const problem of health.problems) line(problemText(problem));
@@ -171,7 +171,7 @@ function trailingTable(replicas: readonly TrailingReplica[], names: ReadonlyMap<
   return table(['BEHIND', 'GROUP', 'TRAILS BY', 'TO RECEIVE'], rows);
 }
 
-function tenantsText({ count, bytes, unmigrated, failed }: NonNullable<ReturnType<typeof tenantTotals>>): string {
+function tenantsText({ count, bytes, unmigrated, failed }: TenantTotals): string {
   const rest =
     unmigrated === 0 ? '' : `; ${unmigrated} will be migrated at their next use, or by flotilla tenant migrate`;
   return `${count} ${count === 1 ? 'tenant' : 'tenants'}, ${byteSize(bytes)}${rest}${failed === 0 ? '' : `; the migration has failed for ${failed}`}`;

@@ -6,7 +6,14 @@ import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
-import { databaseTotals, idAndName, nodeNames, reportsOf, type tenantTotals } from '@flotilla/node/internal/health';
+import {
+  databaseTotals,
+  groupList,
+  idAndName,
+  nodeNames,
+  reportsOf,
+  type TenantTotals,
+} from '@flotilla/node/internal/health';
 import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
 import {
   DEFAULT_MACHINE,
@@ -38,7 +45,7 @@ import {
 } from '../backup/backup-point.js';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/flag-values.js';
+import { listOf, wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
@@ -52,6 +59,12 @@ const PAGE_TENANTS = 256;
 
 interface TenantOptions extends ConnectionOptions {
   readonly database?: string;
+}
+
+interface ListOptions extends TenantOptions {
+  readonly prefix?: string;
+  readonly group?: readonly number[];
+  readonly limit?: number;
 }
 
 interface ChangeOptions extends TenantOptions {
@@ -82,23 +95,40 @@ export function tenantCommand(): Command {
 function listCommand(): Command {
   return subcommand('list', 'print the key, the size in bytes, the migrations and the last change of each tenant')
     .option('--prefix <text>', 'only the keys that begin like this')
+    .option('--group <id...>', 'only the tenants of these groups, such as those of a canary', listOf(wholeNumber(1)))
     .option('--limit <n>', 'at most this many', wholeNumber(1))
-    .action((options: TenantOptions & { readonly prefix?: string; readonly limit?: number }) =>
+    .action((options: ListOptions) =>
       withTenants(options, async (client, database) => {
-        const { prefix = '' } = options;
+        const { prefix = '', group: groups } = options;
+        checkGroups(client, groups ?? []);
+        const isWanted = ({ key }: TenantFacts): boolean =>
+          groups?.includes(groupOfTenant(client, checkTenantKey(key ?? undefined, database))) ?? true;
         for (let [left, cursor] = [options.limit ?? Infinity, undefined as string | undefined]; left > 0;) {
-          const page = await tenantPage(client, database, { prefix, limit: Math.min(left, PAGE_TENANTS), cursor });
-          for (const facts of page.tenants) {
+          const limit = groups === undefined ? Math.min(left, PAGE_TENANTS) : PAGE_TENANTS;
+          const page = await tenantPage(client, database, { prefix, limit, cursor });
+          const wanted = page.tenants.filter(isWanted).slice(0, left);
+          for (const facts of wanted) {
             const { key, bytes, migrations, changedAtMs } = facts;
             if (options.json === true) json(facts);
             else line([printable(key ?? ''), bytes, migrations, new Date(changedAtMs).toJSON()].join('\t'));
           }
           await stdoutDrained();
           ({ cursor } = page);
-          left = cursor === undefined ? 0 : left - page.tenants.length;
+          left = cursor === undefined ? 0 : left - wanted.length;
         }
       }),
     );
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+function checkGroups({ layout }: FlotillaClient, groups: readonly number[]): void {
+  const unknown = groups.find((group) => !layout.groups.includes(group));
+  if (unknown !== undefined)
+    throw invalidArgument('group', `there is no group ${unknown}; the tenants are in ${groupList(layout.groups)}`);
+}
+
+function groupOfTenant(client: FlotillaClient, key: string): number {
+  return client.layout.vshards[vshardOfKey(headOfTenant(key))] as number;
 }
 
 function topCommand(): Command {
@@ -144,7 +174,7 @@ function showCommand(): Command {
         const key = checkTenantKey(given, database);
         const facts = await existing(client, key);
         const answers = await client.admin.statuses();
-        const group = client.layout.vshards[vshardOfKey(headOfTenant(key))];
+        const group = groupOfTenant(client, key);
         const { leader = null, replicas = [] } = groupsOf(answers).find((each) => each.group === group) ?? {};
         const [nodes, names] = [replicas.map(({ node }) => node), nodeNames(answers)];
         const members = nodes.map((node) => `${idAndName(node, names)}${node === leader ? ' (leader)' : ''}`);
@@ -298,7 +328,7 @@ function subcommand(name: string, description: string): Command {
 /** Under any other name than that of a database, the same keys name the instances of a machine. */
 function withTenants(
   options: TenantOptions,
-  work: (client: FlotillaClient, database: string, totals: ReturnType<typeof tenantTotals>) => Promise<void>,
+  work: (client: FlotillaClient, database: string, totals: TenantTotals | undefined) => Promise<void>,
 ): Promise<void> {
   return withClient(options, async (client) => {
     const reports = reportsOf(await client.admin.statuses());

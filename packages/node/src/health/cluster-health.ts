@@ -8,6 +8,7 @@ import { machineProblems } from './machine-problems.js';
 import { moveProblems } from './move-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
+import { rolloutProblems } from './rollout-problems.js';
 import { tenantProblems } from './tenant-problems.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
 
@@ -47,6 +48,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
     ...labelProblems(groups, reports, nameOf),
     ...machineProblems(reports, nameOf),
     ...tenantProblems(reports, nameOf),
+    ...rolloutProblems(reports, nameOf),
     ...backupProblems(reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';

@@ -10,6 +10,7 @@ export const SEVERITIES = {
   no_quorum: 'unavailable',
   no_leader: 'unavailable',
   quota_exceeded: 'unavailable',
+  release_blocks_groups: 'unavailable',
   node_unreachable: 'degraded',
   node_not_ready: 'degraded',
   storage: 'degraded',
@@ -22,6 +23,7 @@ export const SEVERITIES = {
   tenant_damaged: 'degraded',
   tenant_migration_failed: 'degraded',
   release_refused: 'degraded',
+  release_withdrawn: 'degraded',
   single_server: 'warning',
   endpoint: 'warning',
   node_replaced: 'warning',
@@ -50,6 +52,7 @@ export const SEVERITIES = {
   tenant_slow: 'warning',
   // A rolling deploy waits for `healthy`, and is what ends it.
   database_waiting: 'warning',
+  releases_mixed: 'warning',
   database_retired: 'warning',
   group_too_large: 'warning',
   // A rolling deploy waits for `healthy`, and may be what mends the option.

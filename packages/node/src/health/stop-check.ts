@@ -1,6 +1,9 @@
 import type { GroupSummary, NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import { rolloutTotals } from '@flotilla/kv/internal/endpoint';
+import { METADATA_GROUP } from '@flotilla/routing';
 import { latestReport, reportsOf } from './known-nodes.js';
+import { reportedIn } from './tenant-reports.js';
 import { trailingReplicas } from './trailing-replicas.js';
 
 /** A group that would stop serving. */
@@ -34,6 +37,27 @@ export function endangeredGroups(answers: readonly NodeAnswer[], stopping: Reado
     const after = [...voters.filter((voter) => !from.includes(voter)), ...arriving];
     const staying = [...serving, ...arriving].filter((node) => !stopping.has(node));
     return [voters, after].flatMap((members) => lackOfMajority(summary, members, staying)).slice(0, 1);
+  });
+}
+
+/**
+ * The groups that would lose their last voter that may run their tenants, while a hold or a withdrawal is in force. A
+ * group that has no such voter now is left out, since a restart is what mends it.
+ */
+export function groupsLeftWithoutRelease(answers: readonly NodeAnswer[], stopping: ReadonlySet<number>): number[] {
+  const members = reportedIn(reportsOf(answers));
+  const rollout = rolloutTotals(members);
+  if (rollout === undefined) return [];
+  const dataGroups = groupsOf(answers).filter(({ group }) => group !== METADATA_GROUP);
+  return dataGroups.flatMap(({ group, liveVoters }) => {
+    const isCanary = rollout.canaryGroups.includes(group);
+    const able = members.filter(
+      ({ node, release }) =>
+        liveVoters.includes(node) &&
+        release?.state === 'accepted' &&
+        (release.standing === undefined || (release.standing === 'held' && isCanary)),
+    );
+    return able.length > 0 && able.every(({ node }) => stopping.has(node)) ? [group] : [];
   });
 }
 

@@ -1,19 +1,25 @@
 import type { NodeReport } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
-import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
+import {
+  type MachinesReport,
+  type MemberTenantsReport,
+  type ReleaseTotals,
+  releaseTotals,
+  type RolloutTotals,
+  rolloutTotals,
+  type TenantsReport,
+} from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { groupList, type Problem, problem, timeText } from './problem.js';
-
-type Reported = TenantsReport & { readonly node: number };
+import { databasesIn, reportedIn } from './tenant-reports.js';
 
 /** What the status shows of tenants. */
 export interface TenantTotals extends Pick<TenantsReport, 'count' | 'bytes' | 'unmigrated' | 'setsTimers'> {
   /** How many could not be migrated. */
   readonly failed: number;
-  /** The members, grouped by their release and the state of their check. Those of release 0.8 are left out. */
-  readonly releases: readonly (Omit<NonNullable<TenantsReport['release']>, 'reason'> & {
-    readonly nodes: readonly number[];
-  })[];
+  readonly releases: readonly ReleaseTotals[];
+  /** Only while a hold or a withdrawal is in force. */
+  readonly rollout?: RolloutTotals;
 }
 
 /** The sums over the leaders that answer, and over all databases. Undefined in a cluster without any. */
@@ -30,23 +36,19 @@ export function databaseTotals(reports: readonly NodeReport[]): Readonly<Record<
   );
 }
 
-function totalsOf(all: readonly Reported[]): TenantTotals {
+function totalsOf(all: readonly MemberTenantsReport[]): TenantTotals {
   const sum = (field: 'count' | 'bytes' | 'unmigrated'): number => all.reduce((total, each) => total + each[field], 0);
   // Several members may have tried the same tenant, and each names only its first ones.
   const named = new Set(all.flatMap(({ failed }) => failed.map(({ key }) => key)));
   const unnamed = all.reduce((total, { failed, failedCount }) => total + failedCount - failed.length, 0);
-  const alike = Map.groupBy(all, ({ release }) => JSON.stringify([release?.state, release?.migrations, release?.id]));
-  const releases = [...alike.values()].flatMap((members) => {
-    if (members[0]?.release === undefined) return [];
-    const { reason: _reason, ...release } = members[0].release;
-    return [{ nodes: members.map(({ node }) => node), ...release }];
-  });
+  const rollout = rolloutTotals(all);
   return {
     count: sum('count'),
     bytes: sum('bytes'),
     unmigrated: sum('unmigrated'),
     failed: named.size + unnamed,
-    releases,
+    releases: releaseTotals(all),
+    ...(rollout && { rollout }),
     ...(all.some(({ setsTimers }) => setsTimers === true) && { setsTimers: true }),
   };
 }
@@ -72,7 +74,7 @@ function ofRetired(reports: readonly NodeReport[]): Problem[] {
   });
 }
 
-function ofWholeCluster(all: readonly Reported[]): Problem[] {
+function ofWholeCluster(all: readonly MemberTenantsReport[]): Problem[] {
   const waiting = all.filter(({ waitsFor }) => waitsFor !== undefined);
   const large = all.flatMap(({ largeGroups = [] }) => largeGroups).toSorted((one, other) => one.group - other.group);
   const groups = large.map(({ group }) => group);
@@ -122,22 +124,6 @@ function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => s
       ];
     },
   );
-}
-
-function reportedIn(reports: readonly NodeReport[]): Reported[] {
-  return reports.flatMap((report) => {
-    const { tenants: reported } = (report['machines'] as MachinesReport | undefined) ?? {};
-    return reported === undefined ? [] : [{ ...reported, node: report.id }];
-  });
-}
-
-/** A member of release 0.8 has only `default`. */
-function databasesIn(reports: readonly NodeReport[]): (Reported & { readonly database: string })[] {
-  return reports.flatMap((report) => {
-    const machines = report['machines'] as MachinesReport | undefined;
-    const byName = machines?.databases ?? (machines?.tenants && { [DEFAULT_MACHINE]: machines.tenants }) ?? {};
-    return Object.entries(byName).map(([database, reported]) => ({ ...reported, database, node: report.id }));
-  });
 }
 
 function tenants(count: number): string {

@@ -1,0 +1,102 @@
+import type { FlotillaClient, RolloutState } from '@flotilla/client';
+import { shown } from '@flotilla/errors/internal';
+import { blockedGroupProblems, groupList, reportsOf } from '@flotilla/node/internal/health';
+import type { Command } from 'commander';
+import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
+import { printResult, warn } from '../output/print.js';
+
+const RELEASE_HELP = 'its id or its name, as flotilla status shows them';
+
+/** `flotilla release`: which tenants meet a release of the cluster's databases. */
+export function releaseCommand(): Command {
+  return commandGroup('release', 'try a release of the databases on a few groups, and promote or withdraw it', [
+    holdCommand(),
+    promoteCommand(),
+    withdrawCommand(),
+    reinstateCommand(),
+  ]);
+}
+
+function holdCommand(): Command {
+  return clusterCommand('hold', 'before a deploy: let the next release run only the tenants of a few groups')
+    .requiredOption('--groups <count>', 'how many groups the canary has', wholeNumber(1))
+    .action((options: ConnectionOptions & { readonly groups: number }) =>
+      withClient(options, async ({ releases }) => {
+        const state = await releases.hold({ groups: options.groups });
+        printState(options, state, [
+          `the next release is held: it runs only the tenants of ${groupList(state.groups)}, and its members stay unready`,
+          `"flotilla tenant list --group ${state.groups.join(' ')}" lists these tenants`,
+          'next: deploy to one member, and compare the failures in "flotilla status"',
+          'then run "flotilla release promote" or "flotilla release withdraw RELEASE"',
+        ]);
+      }),
+    );
+}
+
+function promoteCommand(): Command {
+  return clusterCommand('promote', 'end the hold, so that the held release gets all tenants').action(
+    (options: ConnectionOptions) =>
+      withClient(options, async ({ releases }) =>
+        printState(options, await releases.promote(), [
+          'no release is held now: the newest release that is not withdrawn gets all tenants',
+          'next: deploy that release to the members that lack it',
+        ]),
+      ),
+  );
+}
+
+function withdrawCommand(): Command {
+  return clusterCommand('withdraw', 'stop the calls, timers, effects and migrations of a release')
+    .argument('<release>', RELEASE_HELP)
+    .action((release: string, options: ConnectionOptions) =>
+      withClient(options, async (client) => {
+        const state = await client.releases.withdraw(release);
+        const blockedGroups = await warnOfBlockedGroups(client);
+        printState(options, { ...state, blockedGroups }, [
+          `the release ${shown(release)} is withdrawn: its members keep voting, but serve no tenants, also after a restart`,
+          'the tenants keep the changes that its calls and migrations have made',
+          ...holdLines(state),
+          'next: deploy another release to these members. "flotilla release reinstate" undoes the withdrawal',
+        ]);
+      }),
+    );
+}
+
+function reinstateCommand(): Command {
+  return clusterCommand('reinstate', 'undo the withdrawal of a release')
+    .argument('<release>', RELEASE_HELP)
+    .action((release: string, options: ConnectionOptions) =>
+      withClient(options, async ({ releases }) => {
+        const state = await releases.reinstate(release);
+        printState(options, state, [
+          `the release ${shown(release)} is not withdrawn now, so its members may serve tenants`,
+          ...holdLines(state),
+          'next: check its members in "flotilla status"',
+        ]);
+      }),
+    );
+}
+
+async function warnOfBlockedGroups({ admin }: FlotillaClient): Promise<readonly number[]> {
+  const [blocked] = blockedGroupProblems(reportsOf(await admin.statuses()));
+  if (blocked !== undefined) warn(blocked.message);
+  return blocked?.groups ?? [];
+}
+
+function holdLines({ groups }: RolloutState): string[] {
+  if (groups.length === 0) return [];
+  return [`the hold goes on: a new release runs only ${groupList(groups)}, until "flotilla release promote"`];
+}
+
+function printState(
+  options: ConnectionOptions,
+  state: RolloutState & { readonly blockedGroups?: readonly number[] },
+  lines: readonly string[],
+): void {
+  const machines = state.typedMachines.map((name) => shown(name)).join(', ');
+  if (machines !== '')
+    warn(`the code of typed machines is neither held nor withdrawn, and runs on every member: ${machines}`);
+  printResult(options, state, lines);
+}

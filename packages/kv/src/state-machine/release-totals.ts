@@ -1,0 +1,45 @@
+// Sums up what the members report of their releases, for the status and for the HTTP API.
+import type { TenantsReport } from './call-handler.js';
+
+type ReportedRelease = NonNullable<TenantsReport['release']>;
+
+/** A member's report of one database, or of all its databases. */
+export type MemberTenantsReport = TenantsReport & { readonly node: number };
+
+/** A release with the members that have it. `calls` and `failures` are the sums over these members. */
+export interface ReleaseTotals extends Omit<ReportedRelease, 'reason' | 'mixed'> {
+  readonly nodes: readonly number[];
+}
+
+/** The hold and the withdrawals that are in force. `blockedGroups` has those of all members, in ascending order. */
+export type RolloutTotals = Omit<NonNullable<TenantsReport['rollout']>, 'version'>;
+
+/** Groups the members by their release, its standing and its check. Members of release 0.8 are left out. */
+export function releaseTotals(all: readonly MemberTenantsReport[]): ReleaseTotals[] {
+  const reported = all.flatMap(({ node, release }) => (release === undefined ? [] : [{ ...release, node }]));
+  const alike = Map.groupBy(reported, ({ state, migrations, id, standing }) =>
+    JSON.stringify([state, migrations, id, standing]),
+  );
+  return Array.from(alike.values(), (members) => {
+    const { state, migrations, id, name, standing } = members[0] as ReportedRelease;
+    const sum = (field: 'calls' | 'failures'): number => members.reduce((total, each) => total + (each[field] ?? 0), 0);
+    return {
+      nodes: members.map(({ node }) => node),
+      state,
+      migrations,
+      ...(id !== undefined && { id }),
+      ...(name !== undefined && { name }),
+      ...(standing !== undefined && { standing }),
+      ...(members.some(({ calls }) => calls !== undefined) && { calls: sum('calls'), failures: sum('failures') }),
+    };
+  });
+}
+
+/** As the member with the latest record knows it. Undefined unless a hold or a withdrawal is in force. */
+export function rolloutTotals(all: readonly TenantsReport[]): RolloutTotals | undefined {
+  const rollouts = all.flatMap(({ rollout }) => rollout ?? []);
+  const { canaryGroups = [], withdrawn = [] } = rollouts.toSorted((one, other) => other.version - one.version)[0] ?? {};
+  if (canaryGroups.length === 0 && withdrawn.length === 0) return undefined;
+  const blocked = new Set(rollouts.flatMap(({ blockedGroups }) => blockedGroups));
+  return { canaryGroups, withdrawn, blockedGroups: [...blocked].toSorted((one, other) => one - other) };
+}

@@ -113,6 +113,7 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
     const answers = [];
     for (const request of [
       'GET tenants',
+      'GET releases',
       'GET tenant/rows?key=a',
       'GET tenant?key=a',
       'PUT tenant?key=b',
@@ -122,9 +123,9 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
       answers.push(await send(token, request, request.startsWith('PUT') ? file : null));
     return answers.map(({ status }) => status);
   };
-  for (const token of [user, everyKey]) expect(await statuses(token)).toEqual([403, 403, 403, 403, 403, 403]);
-  expect(await statuses(reader)).toEqual([200, 200, 200, 403, 403, 403]);
-  expect(await statuses(writer)).toEqual([200, 200, 200, 200, 200, 403]);
+  for (const token of [user, everyKey]) expect(await statuses(token)).toEqual([403, 403, 403, 403, 403, 403, 403]);
+  expect(await statuses(reader)).toEqual([200, 200, 200, 200, 403, 403, 403]);
+  expect(await statuses(writer)).toEqual([200, 200, 200, 200, 200, 200, 403]);
   expect((await send(reader, 'GET tenant?key=b')).status).toBe(404);
   const put = async (body: Blob): Promise<number> =>
     (await send(writer, 'PUT tenant?key=b', body, { 'idempotency-key': 'file' })).status;

@@ -49,6 +49,7 @@ export function DataView({ tab, token, setToken, databases, ...machines }: DataV
             key={database}
             {...{ api, database, databases }}
             choose={machines.choose}
+            period={machines.period}
             hasToken={token !== ''}
           />
         ) : null}

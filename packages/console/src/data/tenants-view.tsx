@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
 import { Field, Listing, type Page, type Search } from './listing.js';
+import { ReleasesView } from './releases-view.js';
 import { printable, sizeText } from './shown-text.js';
 import { TenantView } from './tenant-view.js';
 
@@ -30,10 +31,12 @@ interface TenantsViewProps extends OfDatabase {
   readonly choose: (database: string) => void;
   /** No token may make a backup. */
   readonly hasToken: boolean;
+  /** The releases are read again when it changes. */
+  readonly period: number;
 }
 
 /** The tenants of one database with their sizes, and what an operator can do with them. */
-export function TenantsView({ api, database, databases, choose, hasToken }: TenantsViewProps): VNode {
+export function TenantsView({ api, database, databases, choose, hasToken, period }: TenantsViewProps): VNode {
   const [step, setStep] = useState<{ readonly text: string; readonly state: 'running' | 'done' | 'failed' }>();
   const [steps, setSteps] = useState(0);
   const [opened, open] = useState<Tenant>();
@@ -91,6 +94,7 @@ export function TenantsView({ api, database, databases, choose, hasToken }: Tena
           ))}
         </div>
       )}
+      <ReleasesView {...{ api, database, period }} />
       <Listing read={read} show={show} ifEmpty="No tenants." changes={steps}>
         <Field label="Prefix" name="prefix" placeholder="any start" />
       </Listing>

@@ -2,6 +2,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
+import { type MachinesReport, releaseTotals, rolloutTotals } from '@flotilla/kv/internal/endpoint';
 import { rangeOperation } from '@flotilla/protocol';
 import {
   DEFAULT_MACHINE,
@@ -55,6 +56,45 @@ const list = route({
   async run(call) {
     const { prefix = '', limit = NAMES_MAX, cursor } = call.input;
     return jsonReply(await tenantsFor(call, 'read').page({ prefix, limit, cursor }));
+  },
+});
+
+const releases = route({
+  id: 'listReleases',
+  method: 'GET',
+  path: '/v1/releases',
+  summary: 'Lists the releases of a database on the members that answer, and the groups of a canary.',
+  input: v.strictObject({ database: DATABASE }),
+  answer: v.object({
+    releases: v.array(
+      v.object({
+        id: v.optional(v.string()),
+        name: optional(v.string(), 'The option `release` of the program.'),
+        members: v.array(v.object({ id: integer(0), name: v.string() })),
+        state: v.picklist(['checking', 'accepted', 'refused']),
+        standing: v.optional(v.picklist(['held', 'withdrawn'])),
+        migrations: v.array(v.string()),
+        calls: optional(integer(0), 'During a canary: the calls that these members have run since it began.'),
+        failures: optional(integer(0), 'How many of these calls have failed.'),
+      }),
+    ),
+    canaryGroups: described(v.array(integer(0)), 'Empty unless the next release is held.'),
+  }),
+  async run(call) {
+    const database = databaseIn(databasesFor(call, 'read'), call.input);
+    const answers = await call.visitor.client.admin.statuses();
+    const reports = answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
+    const all = reports.flatMap(({ id, machines }) => {
+      const reported = (machines as MachinesReport | undefined)?.databases?.[database];
+      return reported === undefined ? [] : [{ ...reported, node: id }];
+    });
+    return jsonReply({
+      releases: releaseTotals(all).map(({ nodes, ...release }) => ({
+        ...release,
+        members: reports.flatMap(({ id, name }) => (nodes.includes(id) ? [{ id, name }] : [])),
+      })),
+      canaryGroups: rolloutTotals(all)?.canaryGroups ?? [],
+    });
   },
 });
 
@@ -168,11 +208,15 @@ const backup = route({
   },
 });
 
-export const TENANT_ROUTES: readonly Route[] = [list, rows, copyOut, replace, remove, backup];
+export const TENANT_ROUTES: readonly Route[] = [list, releases, rows, copyOut, replace, remove, backup];
 
 function tenantsFor(call: Call<Address>, verb: 'read' | 'write'): ServedTenants {
-  const [databases, { database = DEFAULT_MACHINE }] = [databasesFor(call, verb), call.input];
-  if (databases.names.includes(database)) return databases.tenantsOf(database);
+  const databases = databasesFor(call, verb);
+  return databases.tenantsOf(databaseIn(databases, call.input));
+}
+
+function databaseIn(databases: ServedDatabases, { database = DEFAULT_MACHINE }: Address): string {
+  if (databases.names.includes(database)) return database;
   const advice = `Give one of ${databases.names.join(', ')} in the parameter database`;
   throw new Refusal(404, 'NotFound', `this member has no database ${shown(database)}. ${advice}`);
 }

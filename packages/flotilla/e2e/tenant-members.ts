@@ -21,6 +21,8 @@ const MODULE = `${import.meta.dirname}/tenant-code.mjs`;
 
 export const PATIENT = { timeoutMs: 120_000 };
 
+type MemberOptions = { folder?: string; module?: string | undefined; [name: string]: unknown };
+
 /** The type of tenant-code.mjs. */
 interface Code {
   migrations: string[];
@@ -63,6 +65,20 @@ export async function tenantMembers(count: number, founders: number, common: obj
       cwd: path,
       env: { FLOTILLA_ENDPOINTS: addresses.join() },
     }).ended;
+  /** Starts a member, and does not wait until it is ready. */
+  const launch = (place: number, options: MemberOptions = {}, runtime: RuntimeName = 'node'): Subprocess => {
+    const { folder = at(`${place}`) } = options;
+    mkdirSync(folder, { recursive: true });
+    const all = { listen: addresses[place], seeds, folder, numGroups: 4, module: MODULE, ...common, ...options };
+    const access = {
+      net: ['127.0.0.1'],
+      read: [folder, all.module === undefined ? [] : [all.module, UNIT]].flat(),
+      write: [folder],
+    };
+    const line = commandLine(runtime, runtime === 'deno' ? serverPermissions(access) : [], PROGRAM);
+    const { command, args } = withReadOnlyRoot(line, folder);
+    return (running[place] = stack.use(new Subprocess(command, [...args, JSON.stringify(all)])));
+  };
   return {
     at,
     addresses,
@@ -74,22 +90,9 @@ export async function tenantMembers(count: number, founders: number, common: obj
       expect(code, output).toBe(0);
       return stdout;
     },
-    async start(
-      place: number,
-      options: { folder?: string; module?: string | undefined; [name: string]: unknown } = {},
-      runtime: RuntimeName = 'node',
-    ): Promise<void> {
-      const { folder = at(`${place}`) } = options;
-      mkdirSync(folder, { recursive: true });
-      const all = { listen: addresses[place], seeds, folder, numGroups: 4, module: MODULE, ...common, ...options };
-      const access = {
-        net: ['127.0.0.1'],
-        read: [folder, all.module === undefined ? [] : [all.module, UNIT]].flat(),
-        write: [folder],
-      };
-      const line = commandLine(runtime, runtime === 'deno' ? serverPermissions(access) : [], PROGRAM);
-      const { command, args } = withReadOnlyRoot(line, folder);
-      const member = (running[place] = stack.use(new Subprocess(command, [...args, JSON.stringify(all)])));
+    launch,
+    async start(place: number, options?: MemberOptions, runtime?: RuntimeName): Promise<void> {
+      const member = launch(place, options, runtime);
       await member.until('it is ready', () => member.stdout.includes('ready'), PATIENT.timeoutMs);
     },
     async healthy(): Promise<void> {

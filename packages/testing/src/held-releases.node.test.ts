@@ -1,3 +1,4 @@
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { expect, test } from 'vitest';
@@ -44,11 +45,12 @@ async function start(world: VirtualWorld, machine: ReturnType<typeof releases>['
   return cluster;
 }
 
-async function idOf(cluster: Cluster, name: string): Promise<string> {
+async function releaseOf(cluster: Cluster, name: string) {
   const answers = await cluster.client.admin.statuses();
-  const answer = answers.find((each) => each.reachable && each.report.id === cluster.node(name).nodeId);
-  return (answer as never as { report: { machines: { tenants: { release: { id: string } } } } }).report.machines.tenants
-    .release.id;
+  const [report] = answers.flatMap((each) =>
+    each.reachable && each.report.id === cluster.node(name).nodeId ? [each.report] : [],
+  );
+  return (report!['machines'] as MachinesReport).tenants!.release!;
 }
 
 /** Calls each tenant in every way, and resolves to those that the bad release has met meanwhile. */
@@ -89,7 +91,9 @@ test('a held release meets only the tenants of its groups, until it is promoted'
     expect(await metByBad(cluster, effects)).toEqual(canary);
     expect(await cluster.machine().migrateAll()).toMatchObject({ migrated: 0 });
     expect(await cluster.of(other).texts()).not.toContain('bad migration');
+    expect((await releaseOf(cluster, 'n2')).mixed).toBeUndefined();
     await cluster.client.releases.promote();
+    expect((await releaseOf(cluster, 'n2')).mixed?.forMs).toBeLessThan(2_000);
     expect(await metByBad(cluster, effects)).toEqual(KEYS);
   };
   await world.settle(play());
@@ -101,7 +105,7 @@ test('one member serves all tenants after the release of the others is withdrawn
     await using cluster = await start(world, good);
     for (const name of ['n1', 'n2']) await cluster.restart(name, { machine: bad });
     await cluster.of(KEYS[0]).add();
-    const id = await idOf(cluster, 'n1');
+    const id = (await releaseOf(cluster, 'n1')).id!;
     await cluster.client.releases.withdraw(id);
     expect(await metByBad(cluster, effects)).toEqual([]);
     for (const name of cluster.names) await cluster.crash(name);

@@ -23,7 +23,6 @@ export const SEVERITIES = {
   tenant_damaged: 'degraded',
   tenant_migration_failed: 'degraded',
   release_refused: 'degraded',
-  release_withdrawn: 'degraded',
   single_server: 'warning',
   endpoint: 'warning',
   node_replaced: 'warning',
@@ -52,6 +51,7 @@ export const SEVERITIES = {
   tenant_slow: 'warning',
   // A rolling deploy waits for `healthy`, and is what ends it.
   database_waiting: 'warning',
+  release_withdrawn: 'warning',
   releases_mixed: 'warning',
   database_retired: 'warning',
   group_too_large: 'warning',

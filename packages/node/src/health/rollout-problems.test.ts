@@ -44,9 +44,9 @@ test.each<[string, Member[], Rollout | undefined, Record<string, number[]>]>([
     { releases_mixed: THREE },
   ],
   ['one program under two versions of Flotilla', all([{}, {}, { id: 'b' }], { name: 'v1' }), undefined, {}],
-  ['a long canary', all([{}, {}, HELD], { mixed: LONG, name: 'v1' }), CANARY, {}],
+  ['a long canary', all([{}, {}, HELD], { name: 'v1' }), CANARY, {}],
   ['mixed members beside a canary', all([{}, { id: 'c' }, HELD], { mixed: LONG }), CANARY, { releases_mixed: [1, 2] }],
-  ['a withdrawn release', all([{}, {}, WITHDRAWN], { mixed: LONG }), { withdrawn: ['b'] }, { release_withdrawn: [3] }],
+  ['a withdrawn release', [{}, {}, WITHDRAWN], { withdrawn: ['b'] }, { release_withdrawn: [3] }],
   [
     'a release withdrawn by name',
     [{}, {}, { ...WITHDRAWN, name: 'v2' }],
@@ -60,10 +60,10 @@ test.each<[string, Member[], Rollout | undefined, Record<string, number[]>]>([
   expect(problems.map(({ kind, nodes }) => [kind, nodes])).toEqual(Object.entries(expected));
 });
 
-test('one server alone sees releases that stay mixed, unless a canary explains them', () => {
+test('one server alone sees releases that stay mixed, also during a canary', () => {
   const kinds = (rollout?: Rollout): string[] =>
     clusterHealth(answersWith([{ mixed: LONG }], rollout).slice(0, 1)).problems.map(({ kind }) => kind);
-  expect([kinds(), kinds(CANARY)]).toEqual([['releases_mixed'], []]);
+  expect([kinds(), kinds(CANARY)]).toEqual([['releases_mixed'], ['releases_mixed']]);
 });
 
 test('mixed releases are named with their members and files, as printable text', () => {

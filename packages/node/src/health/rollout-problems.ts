@@ -59,8 +59,7 @@ function mixedProblems(database: string, all: readonly MemberTenantsReport[], na
   const serving = all.filter(({ release }) => release?.state === 'accepted' && release.standing === undefined);
   const mixed = serving.flatMap(({ release }) => (release?.mixed ? [{ ...release, ...release.mixed }] : []));
   const idCount = (some: typeof mixed): number => new Set(some.map(({ id }) => id)).size;
-  // Stable members also report that they differ from a held or a withdrawn member.
-  if (idCount(mixed) < (rolloutTotals(all) === undefined ? 1 : 2)) return [];
+  if (mixed.length === 0) return [];
   const [sharedName] = [...Map.groupBy(mixed, ({ name }) => name)].flatMap(([name, some]) =>
     name !== undefined && idCount(some) > 1 ? [name] : [],
   );

@@ -45,6 +45,7 @@ export class Deploys {
     this.#code = code;
     this.#check = new ReleaseCheck(member, own, this.known, scratch);
     this.#lists.set(own.schema, own);
+    member.rollout.onChange(() => this.#noteMixed());
     this.#others = new MemberReleases(
       member,
       own,
@@ -226,12 +227,17 @@ export class Deploys {
   }
 
   #releasesChanged(): void {
-    const { rollout, runtime } = this.#member;
-    rollout.changes++;
-    const [own, others] = [this.#accepted, this.#others.all.map(([, release]) => release)];
-    if (own !== undefined) this.#mixed.update(own, others, runtime.now());
+    this.#member.rollout.changes++;
+    this.#noteMixed();
     // The first call of a newer release would otherwise wait for this read.
     if (this.#viewFor(USUAL_GROUP).newer.size > 0) void Promise.allSettled([this.known.refresh()]);
+  }
+
+  /** Held and withdrawn members differ on purpose. */
+  #noteMixed(): void {
+    const [{ rollout, runtime }, own] = [this.#member, this.#accepted];
+    const others = this.#others.all.flatMap(([id, release]) => (rollout.standingOf(id) === 'stable' ? [release] : []));
+    if (own !== undefined) this.#mixed.update(own, rollout.standingOf() === 'stable' ? others : [], runtime.now());
   }
 
   #viewFor(group: number): ReleaseView {

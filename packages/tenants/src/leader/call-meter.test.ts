@@ -15,7 +15,10 @@ function metered() {
   };
   let changed = (): void => undefined;
   const rollout = { record: {}, onChange: (listener: () => void) => (changed = listener) };
-  const setCanary = (canary: object | undefined): void => ((rollout.record = { canary }), changed());
+  const setCanary = (canary: object | undefined, withdrawn: string[] = []): void => (
+    (rollout.record = { canary, withdrawn }),
+    changed()
+  );
   const member = {
     rollout,
     database: 'shop',
@@ -64,6 +67,8 @@ test('calls and failures are counted from the beginning of a hold until its end'
   setCanary({ groups: [3, 4] });
   meter.refusedAfterRun(twoOf('commands'), run);
   expect(meter.canaryCounts).toEqual({ calls: 2, failures: 2 });
+  setCanary({ groups: [3, 4] }, ['bad']);
+  expect(meter.canaryCounts).toEqual({ calls: 0, failures: 0 });
   setCanary(undefined);
   expect(meter.canaryCounts).toBeUndefined();
 });

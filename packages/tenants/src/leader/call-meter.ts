@@ -39,8 +39,13 @@ export class CallMeter {
   constructor(member: DatabaseMember) {
     this.#member = member;
     const { rollout } = member;
+    let withdrawnCount = 0;
     rollout.onChange(() => {
-      this.canaryCounts = rollout.record.canary && (this.canaryCounts ?? { calls: 0, failures: 0 });
+      const { canary, withdrawn } = rollout.record;
+      // After a withdrawal, the stable release is compared with the next canary.
+      const kept = withdrawn.length === withdrawnCount ? this.canaryCounts : undefined;
+      withdrawnCount = withdrawn.length;
+      this.canaryCounts = canary && (kept ?? { calls: 0, failures: 0 });
     });
   }
 

@@ -1,10 +1,9 @@
-import { equals } from '@flotilla/bytes';
 import { type CommandOptions, FlotillaClient, type Tenants } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { violated } from '../invariants/invariant.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
-import { copiesOf, groupOfTenant } from '../tenants/tenant-copies.js';
+import { groupOfTenant, settledFileOf } from '../tenants/tenant-copies.js';
 import { type TenantMembers, UNEXPECTED } from '../tenants/tenant-workload.js';
 import { drawReleases, FIRST_RELEASE, type Feature, type Release, type ReleaseCalls } from './releases.js';
 import { Rollout } from './rollout.js';
@@ -191,7 +190,7 @@ export class DeployWorkload implements Workload {
     await this.#outsider.tenants.migrateAll({ timeoutMs: TIMES.probe });
     const schemas = new Map<string, string>();
     for (const [key, sent] of Map.groupBy(this.#sent, (each) => each.key)) {
-      const file = await this.#settledFileOf(key);
+      const file = await settledFileOf(this.#context.cluster, this.#members.processes, key);
       if (file.length === 0 && sent.every(({ outcome }) => outcome !== 'stored')) continue;
       const select: Select = (sql) => this.#members.rowsOf(file, sql);
       const ran = select<{ name: string }>('SELECT name FROM runs').map(({ name }) => name);
@@ -201,15 +200,6 @@ export class DeployWorkload implements Workload {
     }
     if (schemas.size > 1) violated('equal-schemas', [...schemas].map(([sql, key]) => `${key} has ${sql}`).join('\n'));
     this.observe();
-  }
-
-  /** Waits until all copies are equal. A query would migrate a tenant that `migrateAll` has missed. */
-  async #settledFileOf(key: string): Promise<Uint8Array> {
-    const { cluster } = this.#context;
-    for (; ; await delay(cluster.director, TIMES.retry)) {
-      const [first, ...others] = copiesOf(cluster, this.#members.processes, key).map(({ files }) => files[0]);
-      if (first !== undefined && others.every((file) => equals(file as Uint8Array, first))) return first;
-    }
   }
 
   async close(): Promise<void> {

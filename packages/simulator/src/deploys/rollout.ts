@@ -73,18 +73,20 @@ export class Rollout {
     this.history.push(release);
     const next = (): SimulatedNode | undefined =>
       [...this.#cluster.nodes.values()].find(({ name }) => !this.#given.has(name));
-    for (let node = next(); node !== undefined; node = next()) {
-      this.#given.set(node.name, release);
-      await this.#untilChecked(node);
-    }
+    for (let node = next(); node !== undefined; node = next()) await this.give(node, release);
     this.current = release;
     this.#given.clear();
   }
 
-  async #tryBad(release: Release): Promise<void> {
-    const node = this.#cluster.prng.pick([...this.#cluster.nodes.values()]);
+  /** Gives a release to one member, and waits for that member's verdict. */
+  async give(node: SimulatedNode, release: Release): Promise<void> {
     this.#given.set(node.name, release);
     await this.#untilChecked(node);
+  }
+
+  async #tryBad(release: Release): Promise<void> {
+    const node = this.#cluster.prng.pick([...this.#cluster.nodes.values()]);
+    await this.give(node, release);
     // The others must serve beside it.
     await delay(this.#cluster.director, TIMES.between);
     this.#given.clear();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulate, type SimulateOptions } from '../simulate.js';
-import { deploySubject, mistakeSubject } from './deploy-subject.js';
+import { canarySubject, deploySubject, mistakeSubject } from './deploy-subject.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -25,4 +25,10 @@ test('after bad releases, restores and a retry, each tenant has one recurring jo
   expect([...result.counts.keys()]).toEqual(
     expect.arrayContaining(['retry: Error', 'retry: RestoredError', 'retry: MissingCodeError']),
   );
+});
+
+test.for([3, 5])('on %i members, only the canary runs a held release, and no tenant a withdrawn one', async (nodes) => {
+  const result = await simulate({ ...PLAN, nodes, subject: await canarySubject(), seeds: { from: 1, to: 3 } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('canary: withdrawn')).toBe(3);
 });

@@ -1,3 +1,4 @@
+import { CanaryWorkload } from '../deploys/canary-workload.js';
 import { DeployWorkload } from '../deploys/deploy-workload.js';
 import { MistakeWorkload } from '../deploys/mistake-workload.js';
 import type { Release } from '../deploys/releases.js';
@@ -20,5 +21,14 @@ export function mistakeSubject(): Promise<Subject> {
   return tenantSubject({
     releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
     workload: (context, members) => (workload = new MistakeWorkload(context, members)),
+  });
+}
+
+/** The same with a destructive release, which is held to one group and then withdrawn. */
+export function canarySubject(): Promise<Subject> {
+  let workload: CanaryWorkload;
+  return tenantSubject({
+    releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
+    workload: (context, members) => (workload = new CanaryWorkload(context, members)),
   });
 }

@@ -1,7 +1,12 @@
+import { equals } from '@flotilla/bytes';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
+import { delay } from '@flotilla/runtime';
 import { headOfTenant } from '@flotilla/tenants/internal';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { TenantProcess } from './tenant-process.js';
+
+/** In virtual ms. */
+const POLL_MS = 100;
 
 /** Undefined while no node is ready. */
 export function groupOfTenant(cluster: SimulatedCluster, key: string): number | undefined {
@@ -20,4 +25,16 @@ export function copiesOf(
     const files = cluster.nodes.get(name)?.isUp === true ? process.filesOf(group, key) : undefined;
     return files === undefined ? [] : { name, files };
   });
+}
+
+/** Waits until all copies of a tenant's file are equal. Unlike a query, this does not migrate the tenant. */
+export async function settledFileOf(
+  cluster: SimulatedCluster,
+  processes: ReadonlyMap<string, TenantProcess>,
+  key: string,
+): Promise<Uint8Array> {
+  for (; ; await delay(cluster.director, POLL_MS)) {
+    const [first, ...others] = copiesOf(cluster, processes, key).map(({ files }) => files[0]);
+    if (first !== undefined && others.every((file) => equals(file as Uint8Array, first))) return first;
+  }
 }

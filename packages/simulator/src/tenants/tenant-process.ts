@@ -3,6 +3,7 @@ import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cl
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
+import { machineStatus } from '@flotilla/kv/internal/endpoint';
 import { isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { DatabaseCode, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
@@ -43,7 +44,9 @@ export class TenantProcess implements ApplicationInstance {
   readonly #files: MirroredTenantDisk;
   readonly #disk: FaultyTenantDisk;
   readonly #databases = new Map<string, DatabaseOptions & { readonly runner: DelayedRunner }>();
-  #started: { readonly tenants: KeptTenants; readonly server: ApplicationInstance } | undefined;
+  #started:
+    | { readonly groups: KvGroups; readonly tenants: KeptTenants; readonly server: ApplicationInstance }
+    | undefined;
   #caller: object | undefined;
   #hasEnded = false;
 
@@ -62,6 +65,11 @@ export class TenantProcess implements ApplicationInstance {
 
   get code(): DatabaseCode | undefined {
     return this.#release.code;
+  }
+
+  /** The id of its release, as its status shows it. */
+  get releaseId(): string | undefined {
+    return this.#started && machineStatus(this.#started.groups).machines?.databases?.[DEFAULT_MACHINE]?.release?.id;
   }
 
   async startNode(options: ClusterNodeOptions): Promise<ClusterNode> {
@@ -89,7 +97,7 @@ export class TenantProcess implements ApplicationInstance {
     };
     // The gateway also applies idempotency keys.
     const server = kvApplicationWith(groupsWith, { history: TENANT_HISTORY }).open({ ...this.#life, relays: true });
-    this.#started = { tenants, server };
+    this.#started = { groups, tenants, server };
     const storage = { ...(options.storage as NodeStorage), machineFolders: this.#files.machineFolders };
     const node = await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
     opened.resolve(ofGateway);

@@ -3,6 +3,7 @@ import {
   automaticBackupSubject,
   backupSubject,
   bankSubject,
+  canarySubject,
   databaseSubject,
   deploySubject,
   diskSubject,
@@ -65,6 +66,7 @@ export type SubjectName =
   | 'tenants'
   | 'deploys'
   | 'mistakes'
+  | 'canary'
   | 'databases'
   | 'automatic-backups';
 
@@ -79,6 +81,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   tenants: tenantSubject,
   deploys: deploySubject,
   mistakes: mistakeSubject,
+  canary: canarySubject,
   databases: databaseSubject,
   'automatic-backups': automaticBackupSubject,
 };

@@ -11,6 +11,7 @@ import { DatabaseRequests } from './deploys/database-requests.js';
 import { FirstDatabase } from './deploys/first-database.js';
 import { JointVerdict } from './deploys/joint-verdict.js';
 import type { ClientSource } from './deploys/release-check.js';
+import { RolloutExchange } from './deploys/rollout-exchange.js';
 import { Rollout } from './deploys/rollout.js';
 import { checkTenantKey, databaseOf } from './format/tenant-record.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
@@ -60,6 +61,7 @@ export class MemberTenants {
   readonly usage: TenantUsage;
   readonly #options: TenantOptions;
   readonly #copies: CopySource;
+  readonly #exchange: RolloutExchange;
   readonly #fitness: LeaderFitness;
   readonly #stopping = new AbortController();
   readonly #unobserve: () => void;
@@ -78,11 +80,13 @@ export class MemberTenants {
     const space = (this.space = new FreeSpace(member));
     this.proposer = new ChangeProposer(member, space);
     const usage = (this.usage = new TenantUsage(member));
-    const rollout = (this.rollout = new Rollout(member, (id) =>
+    const rollout = (this.rollout = new Rollout(node, (id) =>
       [...this.databases.values()].flatMap(({ deploys }) => deploys.releaseOf(id) ?? []),
     ));
+    const exchange = (this.#exchange = new RolloutExchange(member, rollout));
     const shared = {
       rollout,
+      exchangeRollout: () => exchange.keepUp(),
       all: () => this.databases.values(),
       mending,
       space,
@@ -106,7 +110,7 @@ export class MemberTenants {
     this.#fitness = new LeaderFitness(member, { space, rollout }, [...this.databases.values()]);
     rollout.onChange(() => {
       if (rollout.record.version === 0) return;
-      void rollout.keepUp();
+      void exchange.keepUp();
       this.#fitness.check();
     });
     this.#serveCopies();
@@ -176,7 +180,7 @@ export class MemberTenants {
   async #round(): Promise<void> {
     const [{ node, replicas }, databases] = [this.member, [...this.databases.values()]];
     void this.first.advance([...this.databases.keys()].some((name) => name !== DEFAULT_MACHINE));
-    void this.rollout.keepUp();
+    void this.#exchange.keepUp();
     this.followed.polls.tick();
     for (const { group, large } of replicas.all())
       for (const { key } of large.all)

@@ -33,6 +33,7 @@ export interface SharedParts {
   readonly proposer: ChangeProposer;
   readonly requests: DatabaseRequests;
   readonly rollout: DatabaseMember['rollout'];
+  readonly exchangeRollout: DatabaseMember['exchangeRollout'];
   readonly work: DatabaseMember['work'];
   readonly usage: DatabaseMember['usage'];
 }
@@ -63,6 +64,7 @@ export class ServedDatabase implements RequestParts {
       suitsOthers,
       requests: parts.requests,
       rollout: parts.rollout,
+      exchangeRollout: parts.exchangeRollout,
       work: parts.work,
       usage: parts.usage,
     });

@@ -96,6 +96,10 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
     this.#tenants.databases.get(database)?.deploys.checkMayRun(group);
   }
 
+  mayLead(group: number, member: number): boolean {
+    return this.started?.rollout.mayRun(group, member) !== false;
+  }
+
   queueOf({ group, store, address }: StoredInstance): TenantQueue {
     const { databases, first } = this.#tenants;
     first.check(address.machine);

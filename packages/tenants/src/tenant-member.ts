@@ -2,6 +2,7 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { reportEvent } from '@flotilla/cluster/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { TenantWork } from '@flotilla/machine/internal';
+import { headKeyOf } from '@flotilla/protocol/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
@@ -29,6 +30,8 @@ export interface DatabaseMember extends TenantMember {
   readonly suitsOthers: (member: number) => boolean;
   readonly requests: DatabaseRequests;
   readonly rollout: Rollout;
+  /** See `RolloutExchange.keepUp`. */
+  readonly exchangeRollout: () => Promise<void>;
   /** @throws {FlotillaError} NotReady */
   readonly work: () => TenantWork;
   readonly usage: { countCall(database: string, key: string, runMs: number): void };
@@ -36,6 +39,14 @@ export interface DatabaseMember extends TenantMember {
 
 export function groupOf(node: ClusterNode, key: string): number {
   return groupOfVshard(node.routing(), vshardOfKey(headOfTenant(key))) ?? 0;
+}
+
+/** The same for the sender of a message, which may be the instance of a typed machine. */
+export function groupOfInstance(
+  node: ClusterNode,
+  { machine, key }: { readonly machine: string; readonly key?: string | undefined },
+): number {
+  return groupOfVshard(node.routing(), vshardOfKey(headKeyOf(key, machine))) ?? 0;
 }
 
 /** Returns the term. @throws {FlotillaError} NotLeader */

@@ -16,6 +16,7 @@ import { type Deploys, needsNewerRelease } from './deploys/deploys.js';
 import type { NewerRelease } from './deploys/release-view.js';
 import type { MigrationList } from './deploys/release.js';
 import { tenantName } from './format/tenant-errors.js';
+import type { AcceptedCall } from './leader/accepted-work.js';
 import { refusalOf, resultOf } from './leader/batches.js';
 import type { RunQuery } from './leader/followed-tenants.js';
 import { endingOnce, type ReadJob, readJobOf, type TenantAddress } from './leader/jobs.js';
@@ -27,7 +28,7 @@ import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantOperations } from './leader/tenant-operations.js';
 import type { Uploads } from './leader/uploads.js';
 import { BELOW_LEVEL, NOT_AN_ADMIN_REQUEST, ADMIN_WRITE } from './admin/admin-formats.js';
-import type { DatabaseMember } from './tenant-member.js';
+import { type DatabaseMember, groupOfInstance } from './tenant-member.js';
 
 export interface RequestParts {
   readonly queues: TenantQueues;
@@ -121,20 +122,20 @@ export class TenantRequests {
   /** See `AcceptedParts`. Any release may have set a timer or sent a message, so they need the newest. */
   async admit(
     group: number,
-    calls: readonly Call[],
-    areTimers: boolean,
+    calls: readonly AcceptedCall[],
   ): Promise<{ count: number; given: MigrationList | undefined }> {
-    const { operations, deploys } = this.#parts;
+    const [{ operations, deploys }, { node }] = [this.#parts, this.#member];
     operations.checkLeads(group);
     const newest = deploys.newerFor(ANY_VERSION, group);
-    // Timers must not wait for a release that their tenant may never get.
-    const newer = areTimers && newest?.isBarred === true ? undefined : newest;
-    if (newer !== undefined) deploys.leaveTo(newer, group);
+    if (newest !== undefined) deploys.leaveTo(newest, group);
+    const newerFor = ([, { sender }]: AcceptedCall): NewerRelease | undefined =>
+      newest ?? (sender && deploys.barredFor(group, groupOfInstance(node, sender)));
     const refusedAt = calls.findIndex(
-      (call) => !this.#canRun('commands', call, { group, release: ANY_VERSION, newer }),
+      (each) => !this.#canRun('commands', each[0], { group, release: ANY_VERSION, newer: newerFor(each) }),
     );
-    if (refusedAt === 0) await this.#refuse(group, 'commands', calls[0] as Call, newer);
-    return { count: refusedAt < 0 ? calls.length : refusedAt, given: newer?.given };
+    const [first] = calls;
+    if (first !== undefined && refusedAt === 0) await this.#refuse(group, 'commands', first[0], newerFor(first));
+    return { count: refusedAt < 0 ? calls.length : refusedAt, given: newest?.given };
   }
 
   /** Runs the query of a follower once. */

@@ -1,4 +1,7 @@
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
+import { defineMachine } from '@flotilla/machine';
+import { databaseMachine } from '@flotilla/machine/internal';
+import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { expect, test } from 'vitest';
@@ -18,6 +21,7 @@ function releases() {
         db.schedule(db.now + 5_000, 'add');
         db.schedule(db.now + 5_000, 'mail');
       },
+      tell: (db: Database, key: string, note: object) => void db.send('default', key, 'add', note),
       mail: (db: Database) => void db.effect('mail', [db.key]),
     },
     queries: {
@@ -38,8 +42,8 @@ function releases() {
 
 type Cluster = Awaited<ReturnType<typeof start>>;
 
-async function start(world: VirtualWorld, machine: ReturnType<typeof releases>['good']) {
-  const cluster = await LocalCluster.start({ machine, runtime: world.createRuntime(), config: { numGroups: 4 } });
+async function start(world: VirtualWorld, machine: ReturnType<typeof releases>['good'], numGroups = 4) {
+  const cluster = await LocalCluster.start({ machine, runtime: world.createRuntime(), config: { numGroups } });
   await cluster.settled();
   await Promise.all(KEYS.map((key) => cluster.of(key).add({ known: true })));
   return cluster;
@@ -83,8 +87,7 @@ test('a held release meets only the tenants of its groups, until it is promoted'
     expect(canary.length).toBeGreaterThan(0);
     expect(canary.length).toBeLessThan(KEYS.length / 2);
     const [other] = KEYS.filter((key) => !canary.includes(key));
-    await expect(cluster.of(other).add({ unknown: true })).rejects.toMatchObject({ code: 'InvalidArgument' });
-    await cluster.of(other).add({ known: true });
+    await cluster.of(other).add({ firstUsedNow: true });
     // The held member gets every group, as an election may decide.
     for (const group of [1, 2, 3])
       await cluster.client.admin.transfer(group, cluster.node('n1').nodeId).catch(() => undefined);
@@ -92,8 +95,15 @@ test('a held release meets only the tenants of its groups, until it is promoted'
     expect(await cluster.machine().migrateAll()).toMatchObject({ migrated: 0 });
     expect(await cluster.of(other).texts()).not.toContain('bad migration');
     expect((await releaseOf(cluster, 'n2')).mixed).toBeUndefined();
+    const count = async (): Promise<number> => (await cluster.of(other).texts()).length;
+    const before = await count();
+    for (const note of [{ known: true }, { unknown: true }]) await cluster.of(canary[0]).tell(other!, note);
+    await delay(world.createRuntime(), 10_000);
+    expect(await count()).toBe(before + 1);
     await cluster.client.releases.promote();
     expect((await releaseOf(cluster, 'n2')).mixed?.forMs).toBeLessThan(2_000);
+    await delay(world.createRuntime(), 10_000);
+    expect((await cluster.of(other).texts()).slice(before)).toEqual(['good', 'bad migration', 'bad']);
     expect(await metByBad(cluster, effects)).toEqual(KEYS);
   };
   await world.settle(play());
@@ -133,6 +143,44 @@ test('no release is held in a cluster below level 11, or in one without a databa
     await expect(earlier.client.releases.hold({ groups: 1 })).rejects.toMatchObject({ code: 'IncompatibleVersion' });
     await using keys = await LocalCluster.start(options);
     await expect(keys.client.releases.promote()).rejects.toMatchObject({ code: 'InvalidArgument' });
+  };
+  await world.settle(play());
+});
+
+test('a withdrawal ends a migration of all tenants that is under way', async () => {
+  const [world, { good, bad }] = [new VirtualWorld({ seed: 1 }), releases()];
+  const keys = Array.from({ length: 80 }, (_, at) => `idle${at}`);
+  const play = async (): Promise<void> => {
+    await using cluster = await start(world, good, 1);
+    await Promise.all(keys.map((key) => cluster.of(key).add()));
+    const other = cluster.names.find((name) => cluster.node(name).groupStatus(1).role !== 'leader')!;
+    await cluster.restart(other, { machine: bad });
+    const id = (await releaseOf(cluster, other)).id!;
+    cluster.network.setLatency(40);
+    await Promise.all([cluster.machine().migrateAll(), cluster.client.releases.withdraw(id)]);
+    const texts = await Promise.all(keys.map((key) => cluster.of(key).texts()));
+    expect(new Set(texts.map((each) => each.includes('bad migration')))).toEqual(new Set([true, false]));
+  };
+  await world.settle(play());
+});
+
+test('a typed machine does not take its groups back to a withdrawn majority', async () => {
+  const [world, { good, bad }] = [new VirtualWorld({ seed: 1 }), releases()];
+  const add = (state: { count: number }) => ++state.count;
+  const counterWith = (more: object) => defineMachine({ initial: () => ({ count: 0 }), commands: { add, ...more } });
+  const machinesOf = (code: typeof good, more = {}) => ({
+    team: databaseMachine(code, {}),
+    counter: counterWith(more),
+  });
+  const play = async (): Promise<void> => {
+    const [runtime, config] = [world.createRuntime(), { numGroups: 1 }];
+    await using cluster = await LocalCluster.start({ machines: machinesOf(good), runtime, config });
+    for (const name of ['n1', 'n2']) await cluster.restart(name, { machines: machinesOf(bad, { again: add }) });
+    const { typedMachines } = await cluster.client.releases.withdraw((await releaseOf(cluster as never, 'n1')).id!);
+    await delay(runtime, 3_000);
+    const { term } = cluster.node('n3').groupStatus(1);
+    expect([typedMachines, await cluster.machine('counter').of('a').add()]).toEqual([['counter'], 1]);
+    expect(cluster.node('n3').groupStatus(1)).toMatchObject({ role: 'leader', term });
   };
   await world.settle(play());
 });

@@ -199,7 +199,8 @@ export class Proposer {
     const { machines, members, leadership } = this.#parts;
     const code = machines.require(group, pipeline.store, pipeline.address);
     const choice = members.choice(pipeline.address.machine);
-    const better = first === undefined ? [] : choice.betterMembersForTimer(first.name);
+    const better =
+      first === undefined ? [] : leadership.possibleLeaders(group, choice.betterMembersForTimer(first.name));
     leadership.handOverTo(group, better);
     if (better.length > 0) throw notReady('the members that have the command of a timer or a message are down');
     return this.#plan(group, pipeline, { code, choice });

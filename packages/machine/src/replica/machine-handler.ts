@@ -119,7 +119,12 @@ export class MachineHandler {
     const { printsFailures = true, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const { onTimerFailed = printsFailures ? printTimerFailure : () => undefined } = options;
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
-    const leadership = new Leadership(node, runtime, members);
+    const leadership = new Leadership(
+      node,
+      runtime,
+      members,
+      (group, id) => member.tenants()?.mayLead(group, id) !== false,
+    );
     const jobs = (this.#jobs = new JobQueues(runtime, inOwnContext));
     const shared = {
       ...member,

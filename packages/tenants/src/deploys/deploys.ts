@@ -37,6 +37,9 @@ export class Deploys {
   /** By whether they are for the groups of the canary. They hold for this count of the rollout's changes. */
   readonly #views = new Map<boolean, ReleaseView>();
   #viewedChanges = -1;
+  /** The first deploys of the releases that the cluster has had after this one, and those of this very build. */
+  readonly #laterDeploys = new Set<number>();
+  readonly #ownDeploys = new Set<number>();
 
   constructor(member: DatabaseMember, code: MemberCode, scratch: string) {
     const own = (this.own = member.runner.code.release);
@@ -175,22 +178,29 @@ export class Deploys {
    * @throws {FlotillaError} NotReady, InvalidConfig
    */
   newerFor(id: number, group: number): NewerRelease | undefined {
-    const { firstDeploys, newer, newest, barred } = this.#viewFor(group);
+    const { firstDeploys, newer, newest } = this.#viewFor(group);
     const isMixed = firstDeploys.size > (firstDeploys.has(this.own.id) ? 1 : 0);
     // Until its check, this member cannot tell which release is newer. The check needs only one group's majority.
     if (this.state.kind === 'refused' || isMixed) this.checkAccepted();
     this.checkMayRun(group);
-    if (id < RELEASE_IDS_FROM) return newest ?? barred;
+    if (id < RELEASE_IDS_FROM) return newest;
     if (id === this.own.id || firstDeploys.has(id)) return newer.get(id);
     void this.#others.refresh();
     throw notReady('the release of the calling member has not passed its check yet');
   }
 
+  /** The held or withdrawn release that may have sent a message from one group to another, where it must not run. */
+  barredFor(group: number, senderGroup: number): NewerRelease | undefined {
+    return this.#member.rollout.isCanary(senderGroup) ? this.#viewFor(group).barred : undefined;
+  }
+
   /** Records a call that needs no newer release. @param id See `newerFor` */
   noteCall(call: Call, id: number, group: number): void {
     const { firstDeploys } = this.#viewFor(group);
+    // The pages, timers and messages of a later release outlast its members. Their calls are not this release's.
+    const mayBeOfLater = id < RELEASE_IDS_FROM && this.#laterDeploys.size > 0;
     const firstDeploy = firstDeploys.get(id) ?? firstDeploys.get(this.own.id);
-    if (firstDeploy !== undefined) this.known.note(call, firstDeploy);
+    if (firstDeploy !== undefined && !mayBeOfLater) this.known.note(call, firstDeploy);
   }
 
   /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
@@ -229,8 +239,19 @@ export class Deploys {
   #releasesChanged(): void {
     this.#member.rollout.changes++;
     this.#noteMixed();
-    // The first call of a newer release would otherwise wait for this read.
-    if (this.#viewFor(USUAL_GROUP).newer.size > 0) void Promise.allSettled([this.known.refresh()]);
+    this.#noteLaterDeploys();
+  }
+
+  #noteLaterDeploys(): void {
+    const [{ state }, own, { firstDeploys }] = [this, this.#accepted, this.#viewFor(USUAL_GROUP)];
+    if (own === undefined || state.kind !== 'accepted') return;
+    const running = this.#others.all.map(([, release]) => release);
+    for (const { id, firstDeploy } of running)
+      if (firstDeploys.get(id) === firstDeploys.get(own.id)) this.#ownDeploys.add(firstDeploy);
+    const recorded = state.record?.firstDeploys.map(([, deploy]) => deploy) ?? [];
+    for (const deploy of [...recorded, ...running.map(({ firstDeploy }) => firstDeploy)])
+      if (deploy > own.firstDeploy) this.#laterDeploys.add(deploy);
+    for (const deploy of this.#ownDeploys) this.#laterDeploys.delete(deploy);
   }
 
   /** Held and withdrawn members differ on purpose. */

@@ -95,7 +95,7 @@ export class ReleaseCheck {
       const last = await read('stale');
       if (last[0]?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
       // That replica may lag, so the other members are asked too.
-      await rollout.keepUp();
+      await this.#member.exchangeRollout();
       return last;
     });
     rollout.adopt(storedRollout?.text(), true);

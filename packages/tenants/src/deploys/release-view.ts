@@ -23,7 +23,7 @@ export interface ReleaseView {
   readonly newer: ReadonlyMap<number, NewerRelease>;
   /** The newest of those that the group may meet. */
   readonly newest: NewerRelease | undefined;
-  /** One that would be newer if it were not barred. Its pages and tenants may still make calls. */
+  /** One that would be newer if it were not barred. The tenants of the canary may send its messages. */
   readonly barred: NewerRelease | undefined;
   /** A group that went to one of these would come back with the next call. */
   readonly olderMembers: readonly number[];

@@ -84,6 +84,12 @@ test.for<[string, string, number, number]>([
   expect(baseOf(record!, releaseOf(9, digest))).toBe(base);
 });
 
+test('once no member has its earlier id, a program that comes back is a deploy like any other', () => {
+  const deploy = (record: DeployRecord | undefined, id: number, legacyIds: number[] = []) =>
+    withDeploy(record, { id, legacyIds, schema: 1, migrations: [], functions: [] }, { member: 1, members: [1] });
+  expect(deploy(deploy(deploy(undefined, 10), 20), 11, [10]).firstDeploys.at(-1)).toEqual([11, 3]);
+});
+
 test('members of Flotilla 0.9 and 0.10 that run one program are as new as a member of this release', () => {
   const deploy = (record: DeployRecord | undefined, member: number, id: number, legacyIds: number[]) =>
     withDeploy(record, { id, legacyIds, schema: 1, migrations: [], functions: [] }, { member, members: [1, 2, 3] });

@@ -251,7 +251,6 @@ export class TenantOperations {
     const { node, runner, runtime } = this.#member;
     const { group, key, replica, record } = tenant;
     const [mustMigrate, version, base] = [this.mustMigrate(tenant), this.#newVersion(), record?.version ?? 0];
-    this.#deploys.checkMayRun(group, tenant.wanted);
     const isMigration = mustMigrate && record !== undefined;
     if (isMigration) this.checkLeads(group);
     const attempt = { version: base, schema: tenant.wanted.schema };

@@ -213,3 +213,12 @@ test.for([
   await world.advance(5_000);
   expect(leaders.get(0)).toBe(leader);
 });
+
+test('a leader that a move takes out of its group may refuse a successor that declines to lead', async () => {
+  const [world, state] = [new VirtualWorld(), { ...stateOf(2, ['active', 'active', 'active']), level: 8 }];
+  const targets = new Map(state.routing.groups);
+  targets.set(1, { ...targets.get(1)!, voters: [1, 2] });
+  const { optional } = startBalancer(world, { ...state, targets }, new Map([1, 3, 2].entries()));
+  await world.advance(30_000);
+  expect([...optional]).toEqual([true]);
+});

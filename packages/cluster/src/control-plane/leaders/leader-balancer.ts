@@ -222,8 +222,9 @@ export class LeaderBalancer {
 
   async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
     const { runtime, commands, electionTimeoutMs, metadata } = this.#options;
-    const mayStay = this.#eligible().has(from) && stayingVoters(metadata.state, group).includes(from);
-    const isOptional = mayStay && metadata.state.level >= FeatureLevel.tenants;
+    // A leader that a move takes out of its group hands over by itself at the end. Until then, the other voters may
+    // all decline to lead, and would give the group back each time.
+    const isOptional = this.#eligible().has(from) && metadata.state.level >= FeatureLevel.tenants;
     this.#transferring.set(group, Infinity);
     try {
       await commands.transferLeadership(from, group, to, isOptional ? { isOptional } : {});

@@ -63,7 +63,9 @@ async function handOver(
     const peer = progress?.get(voter);
     return peer?.recentlyActive === true ? peer.match : -1;
   };
-  const [to] = others.toSorted((a, b) => matchOf(b) - matchOf(a));
+  const unfit = host.set.get(group)?.machine.runningAhead?.unfitLeaders ?? [];
+  const rankOf = (voter: number): number => Number(matchOf(voter) >= 0 && !unfit.includes(voter));
+  const [to] = others.toSorted((a, b) => rankOf(b) - rankOf(a) || matchOf(b) - matchOf(a));
   if (to === undefined) {
     const reason = `node ${host.nodeId} is the only voter of group ${group}`;
     throw confChangeInvalid({ group, reason }, reason);

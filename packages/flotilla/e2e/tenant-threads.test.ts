@@ -128,10 +128,6 @@ test('the status shows a deploy, and health --strict fails once the migration of
   await stop(1);
   await start(1, { migrations: 2 });
   await healthy();
-  // A member is ready also if a slow leader has not taken note of its release within a second.
-  const unmigrated = async (): Promise<number> =>
-    JSON.parse((await flotilla('status --json')).stdout).tenants.unmigrated;
-  await until('the leader knows the new release', async () => (await unmigrated()) === 3, PATIENT);
   await tenants.of('a', PATIENT).count();
   await expect(tenants.of('odd', PATIENT).count()).rejects.toMatchObject({ code: 'InvalidConfig' });
   const status = JSON.parse((await flotilla('status --json')).stdout);

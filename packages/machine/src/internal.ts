@@ -28,6 +28,7 @@ export {
   ActionRecorder,
   type WorkFacts,
   type RecordedActions,
+  orderedBy,
 } from './databases/action-recorder.js';
 export type { RanBatch, RanCall } from './databases/replayed-code.js';
 export {

@@ -1,3 +1,5 @@
+import { orderedBy } from '@flotilla/machine/internal';
+import { ANY_VERSION } from '@flotilla/protocol/internal';
 import type { DatabaseRequests } from './deploys/database-requests.js';
 import { Deploys } from './deploys/deploys.js';
 import type { JointVerdict } from './deploys/joint-verdict.js';
@@ -57,7 +59,16 @@ export class ServedDatabase implements RequestParts {
     const { runner, scratch, tenantBytesMax } = options;
     const suitsOthers = (id: number): boolean =>
       [...parts.all()].every((each) => each === this || each.deploys.isServedBy(id));
+    const noteOrdered: DatabaseMember['noteOrdered'] = (group, actions) => {
+      for (const { machine = database, name, args } of actions.flatMap((action) => orderedBy(action) ?? [])) {
+        const receiver = [...parts.all()].find((each) => each.member.database === machine);
+        // The arguments may be those of any caller.
+        if (receiver?.runner.code.commands.includes(name) === true)
+          receiver.deploys.noteCall(name, args, ANY_VERSION, group);
+      }
+    };
     const member = (this.member = {
+      noteOrdered,
       ...shared,
       database,
       runner,

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { reportEvent } from '@flotilla/cluster/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
-import type { TenantWork } from '@flotilla/machine/internal';
+import type { RecordedActions, TenantWork } from '@flotilla/machine/internal';
 import { headKeyOf } from '@flotilla/protocol/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
@@ -28,6 +28,8 @@ export interface DatabaseMember extends TenantMember {
   readonly runner: TenantRunner;
   /** Whether another member serves all other databases of this one at least as well. */
   readonly suitsOthers: (member: number) => boolean;
+  /** Records the commands that timers and messages will run, which may be only during a later deploy. */
+  readonly noteOrdered: (group: number, actions: RecordedActions['actions']) => void;
   readonly requests: DatabaseRequests;
   readonly rollout: Rollout;
   /** See `RolloutExchange.keepUp`. */

@@ -126,7 +126,7 @@ function rolloutOf(
 }
 
 function releaseOf({ deploys, operations, member }: ServedDatabase): NonNullable<TenantsReport['release']> {
-  const [{ state, own, mixed }, standing] = [deploys, member.rollout.standingOf()];
+  const [{ state, own, mixed, sameBuildIds }, standing] = [deploys, member.rollout.standingOf()];
   return {
     state: state.kind === 'trying' ? 'checking' : state.kind,
     migrations: own.migrations.map(({ name, id }) => name || id),
@@ -136,6 +136,7 @@ function releaseOf({ deploys, operations, member }: ServedDatabase): NonNullable
     ...(standing !== 'stable' && { standing }),
     ...operations.canaryCounts,
     ...(mixed && { mixed }),
+    ...(sameBuildIds.length > 0 && { sameBuild: sameBuildIds.map(shownReleaseId) }),
   };
 }
 

@@ -13,6 +13,7 @@ import {
 } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Batch, type Call, RELEASE_IDS_FROM, STATE_CALL } from '@flotilla/protocol/internal';
 import { type Deploys, needsNewerRelease } from './deploys/deploys.js';
+import { argumentsOf } from './deploys/known-calls.js';
 import type { NewerRelease } from './deploys/release-view.js';
 import type { MigrationList } from './deploys/release.js';
 import { tenantName } from './format/tenant-errors.js';
@@ -179,7 +180,7 @@ export class TenantRequests {
     // Without arguments, it stands in for a command that its caller has given up. Its failure must be logged.
     if (kind === 'commands' && call.args.length === 0) return true;
     if (!this.#member.runner.code[kind].includes(call.name)) return false;
-    if (newer === undefined) this.#parts.deploys.noteCall(call, release, group);
+    if (newer === undefined) this.#parts.deploys.noteCall(call.name, argumentsOf(call), release, group);
     return newer?.olderCode?.obstacleTo(call) === undefined;
   }
 

@@ -34,13 +34,13 @@ interface ReportedRelease {
   readonly state: string;
   readonly id?: string;
   readonly name?: string;
-  readonly mixed?: { readonly isOneBuild: boolean };
+  readonly sameBuild?: readonly string[];
 }
 
 /** What it reads of the record of a database's deploys. */
 interface Deploys {
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
-  readonly members: Readonly<Record<number, { readonly release: number }>>;
+  readonly members: Readonly<Record<number, { readonly release: number; readonly name?: string }>>;
 }
 
 interface ReleaseParts {
@@ -125,16 +125,16 @@ function releasesIn(database: string, deploys: Deploys, reports: readonly NodeRe
   const firstDeploys = new Map(deploys.firstDeploys.map(([id, deploy]) => [shownReleaseId(id), deploy]));
   const ofSilent = Object.entries(deploys.members)
     .filter(([member]) => !reports.some(({ id }) => id === Number(member)))
-    .map(([member, { release }]) => ({
+    .map(([member, { release, name }]) => ({
       member: Number(member),
       id: shownReleaseId(release),
+      name,
       isRunning: false,
-      isOneBuild: true,
+      sameBuild: [],
     }));
   const ofAnswering = reports.flatMap((report) => {
-    const { id, name, state, mixed } = machinesIn(report).databases?.[database]?.release ?? {};
-    const isOneBuild = mixed?.isOneBuild === true;
-    return id === undefined ? [] : [{ member: report.id, id, name, isRunning: state === 'accepted', isOneBuild }];
+    const { id, name, state, sameBuild = [] } = machinesIn(report).databases?.[database]?.release ?? {};
+    return id === undefined ? [] : [{ member: report.id, id, name, isRunning: state === 'accepted', sameBuild }];
   });
   return [...ofAnswering, ...ofSilent].map((each) => ({ ...each, database, firstDeploy: firstDeploys.get(each.id) }));
 }

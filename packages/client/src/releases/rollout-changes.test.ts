@@ -9,7 +9,11 @@ const REFUSED = expect.objectContaining({ code: 'InvalidArgument' });
 const members = (letters: string, isOneBuild = false): MemberRelease[] =>
   letters.split('').map((letter, at) => {
     const id = letter.toLowerCase();
-    const facts = { isRunning: letter === id, isOneBuild, firstDeploy: id.charCodeAt(0) };
+    const facts = {
+      isRunning: letter === id,
+      sameBuild: isOneBuild ? letters.split('') : [],
+      firstDeploy: id.charCodeAt(0),
+    };
     return { member: at + 1, database: 'team', id, name: `name of ${id}`, ...facts };
   });
 
@@ -45,6 +49,12 @@ test.for<[string, string, boolean]>([
   const withdraw = () => withWithdrawn(NO_ROLLOUT, release, members(letters));
   if (isAllowed) expect(standingIn(withdraw(), { id: 'b', name: 'name of b' })).toBe('withdrawn');
   else expect(withdraw).toThrow(REFUSED);
+});
+
+test('the ids of one build are withdrawn and reinstated together', () => {
+  const all = members('abc').map((each) => ({ ...each, sameBuild: { b: ['c'], c: ['b'] }[each.id] ?? [] }));
+  const record = withWithdrawn(NO_ROLLOUT, 'b', all);
+  expect([record.withdrawn, withReinstated(record, 'c', all).withdrawn]).toEqual([['b', 'c'], []]);
 });
 
 test('the stable release cannot be withdrawn while the other is held', () => {

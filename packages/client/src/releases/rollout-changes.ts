@@ -12,8 +12,8 @@ export interface MemberRelease {
   readonly name?: string | undefined;
   /** False if the member does not answer, or if its release has not passed its check. */
   readonly isRunning: boolean;
-  /** Whether the other members have the same release, apart from settings files. */
-  readonly isOneBuild: boolean;
+  /** The ids of the releases of other members that differ from it only in settings files. */
+  readonly sameBuild: readonly string[];
   /** The number of its first deploy, if it has had one. */
   readonly firstDeploy: number | undefined;
 }
@@ -37,7 +37,9 @@ function stableAmong(record: RolloutRecord, releases: readonly MemberRelease[]):
   const stable = [...new Set(trusted.map(({ database }) => database))].flatMap((database) => {
     const all = trusted.filter((each) => each.database === database);
     const running = all.filter(({ isRunning }) => isRunning);
-    if (new Set(running.map(({ id }) => id)).size > 1 && running.some(({ isOneBuild }) => !isOneBuild)) {
+    if (
+      running.some(({ id, sameBuild }) => running.some((other) => other.id !== id && !sameBuild.includes(other.id)))
+    ) {
       const reason = `the members have different releases (${namesOf(running)}), so none is the stable one`;
       throw invalidArgument('groups', `${reason}. Finish the deploy, or withdraw the new release`);
     }
@@ -68,7 +70,8 @@ export function withWithdrawn(
       'release',
       `at most ${WITHDRAWN_MAX} releases can be withdrawn. Reinstate one that is long gone`,
     );
-  const next = { ...record, withdrawn: [...record.withdrawn, release] };
+  const sameBuild = releases.flatMap((each) => (each.id === release ? each.sameBuild : []));
+  const next = { ...record, withdrawn: [...new Set([...record.withdrawn, release, ...sameBuild])] };
   const canServe = (member: number): boolean =>
     releases.every((each) => each.member !== member || (each.isRunning && standingIn(next, each) === 'stable'));
   if (!releases.some(({ member }) => canServe(member))) {
@@ -86,7 +89,7 @@ export function withReinstated(
 ): RolloutRecord {
   // It may have been withdrawn by its name, and be given by its id, or the other way round.
   const running = releases.filter(({ id, name }) => release === id || release === name);
-  const names = new Set([release, ...running.flatMap(({ id, name }) => [id, name])]);
+  const names = new Set([release, ...running.flatMap(({ id, name, sameBuild }) => [id, name, ...sameBuild])]);
   if (running.length === 0 && !record.withdrawn.includes(release))
     throw invalidArgument(
       'release',

@@ -125,6 +125,8 @@ export interface TenantsReport {
     /** From release 0.11, during a hold: the calls that this member has run since then, and those that failed. */
     readonly calls?: number;
     readonly failures?: number;
+    /** From release 0.11: the ids under which other members run the same build, as with other settings files. */
+    readonly sameBuild?: readonly string[];
     /** From release 0.11, and only while other members have other releases. */
     readonly mixed?: {
       readonly forMs: number;

@@ -7,7 +7,7 @@ type ReportedRelease = NonNullable<TenantsReport['release']>;
 export type MemberTenantsReport = TenantsReport & { readonly node: number };
 
 /** A release with the members that have it. `calls` and `failures` are the sums over these members. */
-export interface ReleaseTotals extends Omit<ReportedRelease, 'reason' | 'mixed'> {
+export interface ReleaseTotals extends Omit<ReportedRelease, 'reason' | 'mixed' | 'sameBuild'> {
   readonly nodes: readonly number[];
 }
 

@@ -9,7 +9,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../define-machine.js';
 import { runContext } from '../instance/run-context.js';
-import { isItemId } from '../outbox/outgoing.js';
+import { isItemId, messageOf } from '../outbox/outgoing.js';
 
 type Method = 'schedule' | 'cancel' | 'effect' | 'send' | 'remove';
 type Methods = Record<Method, (...args: unknown[]) => unknown>;
@@ -22,6 +22,18 @@ export interface Action {
   readonly args: Uint8Array;
   /** Of what it has made or cancelled; empty for `remove`. */
   readonly id: string;
+}
+
+/** The command that a timer or a message will run. `machine` is undefined for a timer. */
+export function orderedBy({
+  method,
+  args,
+}: Action): { readonly machine?: string; readonly name: string; readonly args: readonly unknown[] } | undefined {
+  if (method !== 'schedule' && method !== 'send') return undefined;
+  const given = decodeValue(args) as unknown[];
+  if (method === 'schedule') return { name: given[1] as string, args: given.slice(2) };
+  const message = messageOf(given);
+  return { machine: message.receiver.machine, name: message.command, args: message.args };
 }
 
 /** What the commands of one batch know about the timers and effects of their tenant. */

@@ -7,8 +7,8 @@ import { readablePathOf } from './readable-files.js';
 
 export interface InstalledPackage {
   readonly name: string;
-  /** Empty if it cannot be read. */
-  readonly version: string;
+  /** Undefined if it may not be read, as with narrow permissions of Deno. */
+  readonly version: string | undefined;
   /** Whether it is private or has no version, as the copy of a workspace's package may be. Its files then count too. */
   readonly isUnpublished: boolean;
 }
@@ -30,8 +30,9 @@ export function packageAt(url: string): InstalledPackage | undefined {
   if (folder === undefined) return undefined;
   const name = inPath.replace('%40', '@');
   const manifest = versionInPath === undefined ? manifestAt(`${folder}package.json`) : { version: versionInPath };
-  const version = typeof manifest?.version === 'string' ? manifest.version : '';
-  return { name, version, isUnpublished: manifest !== undefined && (manifest.private === true || version === '') };
+  if (manifest === undefined) return { name, version: undefined, isUnpublished: false };
+  const version = typeof manifest.version === 'string' ? manifest.version : '';
+  return { name, version, isUnpublished: manifest.private === true || version === '' };
 }
 
 /** For an import that the runtime has not reported, as Deno does for one that TypeScript does not use. */

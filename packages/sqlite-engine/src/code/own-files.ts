@@ -32,6 +32,8 @@ interface ReadFile {
   readonly imports: readonly { readonly specifier: string; readonly url: string | undefined }[];
 }
 
+/** In place of the version of a package. */
+const UNREAD = '?';
 const RELATIVE = /^\.\.?\//;
 /** These are packages wherever their files are. */
 const FROM_REGISTRY = /^(?:npm|jsr):/;
@@ -55,7 +57,8 @@ export function ownFilesOf(module: string, resolved: readonly ResolvedImport[]):
   const all = [
     ...[...current.files].map(([url, digest]) => [posix.relative(folder, new URL(url).pathname), digest] as const),
     ...[...current.packages].map(
-      ([name, versions]) => [name, hexDigestOf(`${name} ${[...versions].sort().join()}`)] as const,
+      ([name, versions]) =>
+        [name, versions.has(UNREAD) ? '0' : hexDigestOf(`${name} ${[...versions].sort().join()}`)] as const,
     ),
   ];
   return {
@@ -83,7 +86,7 @@ function walk(
       if (url !== undefined && (isOwn || (entersUnpublished && installed?.isUnpublished === true))) urls.add(url);
       // The URL of a remote module has its version.
       const remote = url?.startsWith('file:') === false ? { name: specifier, version: url } : undefined;
-      const { name, version = '' } = installed ?? remote ?? {};
+      const { name, version = UNREAD } = installed ?? remote ?? {};
       if (name !== undefined && !isProvided(name))
         packages.set(name, (packages.get(name) ?? new Set<string>()).add(version));
     }

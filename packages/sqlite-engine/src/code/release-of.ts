@@ -32,7 +32,8 @@ export function releaseOf(
   const digest = digestOf([signatures, files?.digest ?? all.map(({ text }) => syntaxOf(text))]);
   const knownTo10 = files?.legacyDigest ?? name;
   const code = knownTo10 === undefined ? undefined : digestOf([signatures, knownTo10]);
-  const id = idOf(digest);
+  // A named release gets another id than in Flotilla 0.10, so that each upgraded member adds the name to the record.
+  const id = idOf(name === undefined ? digest : digest + 1);
   return {
     ...list,
     id,

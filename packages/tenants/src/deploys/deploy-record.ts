@@ -28,7 +28,15 @@ export interface DeployRecord {
   /** From release 0.11: the digest of the code of the last releases, each with the number of its first deploy. */
   readonly digests?: readonly (readonly [digest: number, deploy: number])[];
   /** By node id: the release with which each member has last passed, and the number of that deploy. */
-  readonly members: Readonly<Record<number, { readonly release: number; readonly deploy: number }>>;
+  readonly members: Readonly<Record<number, MemberDeploy>>;
+}
+
+interface MemberDeploy {
+  readonly release: number;
+  readonly deploy: number;
+  /** From release 0.11: the option `release`. See `DeployedRelease` for the other field. */
+  readonly name?: string | undefined;
+  readonly hasKeptName?: true;
 }
 
 /** Whether a release has a migration that the last deploy did not have, and that must therefore be tried. */
@@ -119,6 +127,8 @@ export function withDeploy(
   const others = Object.entries(record?.members ?? {}).filter(([id]) => members.includes(Number(id)));
   const recorded = recordedMigrationsOf(record, release);
   const firstDeploy = firstDeployOf(record, release) ?? deploy;
+  const { name } = release;
+  const hasKeptName = name !== undefined && record?.members[member]?.name === name;
   const digests = (record?.digests ?? []).filter(([, each]) => each !== firstDeploy);
   return {
     deploy,
@@ -134,6 +144,9 @@ export function withDeploy(
       [release.id, firstDeploy] as const,
     ].slice(-RELEASES_MAX),
     digests: [...digests, [release.digest ?? 0, firstDeploy] as const].slice(-RELEASES_MAX),
-    members: { ...Object.fromEntries(others), [member]: { release: release.id, deploy } },
+    members: {
+      ...Object.fromEntries(others),
+      [member]: { release: release.id, deploy, name, ...(hasKeptName && { hasKeptName }) },
+    },
   };
 }

@@ -72,6 +72,11 @@ export class Deploys {
     }
     await this.#check.run(clientOf, joint);
     this.#releasesChanged();
+    // Until a member of another release has heard of this one, it runs all calls of clients unchecked.
+    const recorded = Object.entries((this.state.kind === 'accepted' && this.state.record?.members) || {});
+    await this.#others.untilConnected(
+      recorded.flatMap(([id, { release }]) => (release === this.own.id ? [] : [Number(id)])),
+    );
     await Promise.all([this.#others.announce(), this.#others.refresh()]);
   }
 
@@ -93,6 +98,13 @@ export class Deploys {
   /** Undefined while all members have this member's release. */
   get mixed(): MixedReleases | undefined {
     return this.#mixed.report(this.#member.runtime.now());
+  }
+
+  /** The ids of the other releases that members have, and that differ from this member's only in settings. */
+  get sameBuildIds(): number[] {
+    const { firstDeploys } = this.#viewFor(USUAL_GROUP);
+    const own = firstDeploys.get(this.own.id);
+    return [...firstDeploys].flatMap(([id, deploy]) => (deploy === own && id !== this.own.id ? [id] : []));
   }
 
   /** See `ReleaseView`. Any member that may run the group is better than one that may not. */
@@ -195,12 +207,12 @@ export class Deploys {
   }
 
   /** Records a call that needs no newer release. @param id See `newerFor` */
-  noteCall(call: Call, id: number, group: number): void {
+  noteCall(name: string, args: readonly unknown[], id: number, group: number): void {
     const { firstDeploys } = this.#viewFor(group);
     // The pages, timers and messages of a later release outlast its members. Their calls are not this release's.
     const mayBeOfLater = id < RELEASE_IDS_FROM && this.#laterDeploys.size > 0;
     const firstDeploy = firstDeploys.get(id) ?? firstDeploys.get(this.own.id);
-    if (firstDeploy !== undefined && !mayBeOfLater) this.known.note(call, firstDeploy);
+    if (firstDeploy !== undefined && !mayBeOfLater) this.known.note(name, args, firstDeploy);
   }
 
   /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
@@ -233,7 +245,8 @@ export class Deploys {
     if (state.kind !== 'accepted') return undefined;
     const { deploy, record } = state;
     const firstDeploy = firstDeployOf(record, this.own) ?? deploy;
-    return { ...this.own, deploy, firstDeploy, reverted: record?.reverted.map(({ id }) => id) ?? [] };
+    const hasKeptName = record?.members[this.#member.node.nodeId]?.hasKeptName === true;
+    return { ...this.own, deploy, firstDeploy, hasKeptName, reverted: record?.reverted.map(({ id }) => id) ?? [] };
   }
 
   #releasesChanged(): void {

@@ -1,6 +1,6 @@
 // Computers that run one build may each have their own settings file, which `module` imports. Their releases then have
 // different ids for good, although no deploy is under way.
-import type { Release } from './release.js';
+import type { DeployedRelease, Release } from './release.js';
 
 /** On fewer members, a version of a file for each may be that many deploys which overlap. */
 const MEMBERS_MIN = { withName: 3, withoutName: 4 };
@@ -9,21 +9,25 @@ const MEMBERS_MIN = { withName: 3, withoutName: 4 };
 export function differingFiles(one: Release, other: Release): string[] | undefined {
   if (one.files === undefined || other.files === undefined) return undefined;
   const [own, others] = [digestsOf(one), digestsOf(other)];
-  return [...new Set([...own.keys(), ...others.keys()])].filter((path) => own.get(path) !== others.get(path));
+  const unread = [...one.files, ...other.files].flatMap(({ path, digest }) => (digest === 0 ? [path] : []));
+  const isUnread = (path: string): boolean =>
+    unread.some((name) => path === name || path.includes(`node_modules/${name}/`));
+  const paths = [...new Set([...own.keys(), ...others.keys()])];
+  return paths.filter((path) => own.get(path) !== others.get(path) && !isUnread(path));
 }
 
 /**
  * Whether two releases have the same name, functions, files and packages, apart from settings files. A file has
- * settings if it differs on every member, or if it is JSON and the releases have a name.
+ * settings if it differs on every member, or if it is JSON and the releases have a name that changes with each deploy.
  *
  * @param running The release of each member
  */
-export function hasSameCode(one: Release, other: Release, running: readonly Release[]): boolean {
+export function hasSameCode(one: DeployedRelease, other: DeployedRelease, running: readonly Release[]): boolean {
   const paths = differingFiles(one, other);
   // Flotilla 0.10 tells only a digest, which leaves out the packages.
   if (paths === undefined) return (one.files ?? other.files) !== undefined && one.code === other.code;
   if (one.name !== other.name || outlineOf(one) !== outlineOf(other)) return false;
-  const hasName = one.name !== undefined;
+  const hasName = one.name !== undefined && one.hasKeptName !== true && other.hasKeptName !== true;
   const all = running.map(digestsOf);
   const differsEverywhere = (path: string): boolean =>
     all.length >= MEMBERS_MIN[hasName ? 'withName' : 'withoutName'] &&
@@ -32,9 +36,9 @@ export function hasSameCode(one: Release, other: Release, running: readonly Rele
 }
 
 /** Whether two releases are one build, on computers with different settings. Neither is then newer. */
-export function isSameBuild(one: Release, other: Release, running: readonly Release[]): boolean {
+export function isSameBuild(one: DeployedRelease, other: DeployedRelease, running: readonly Release[]): boolean {
   const hasSameMigrations = migrationsOf(one) === migrationsOf(other);
-  return hasSameMigrations && (differingFiles(one, other)?.length ?? 0) > 0 && hasSameCode(one, other, running);
+  return hasSameMigrations && differingFiles(one, other) !== undefined && hasSameCode(one, other, running);
 }
 
 function digestsOf({ files = [] }: Release): Map<string, number> {

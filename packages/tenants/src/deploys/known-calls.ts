@@ -61,11 +61,10 @@ export class KnownCalls {
   }
 
   /** @param release The first deploy of the release that has made the call */
-  note(call: Call, release: number): void {
-    const args = argumentsOf(call);
+  note(name: string, args: readonly unknown[], release: number): void {
     const { functions, takenBack } = this.#stored;
-    if (unknownPartOf(functions.get(call.name), args, release) === undefined || isIn(takenBack, release)) return;
-    addCall(shapeIn(this.#unsaved, call.name), args, release);
+    if (unknownPartOf(functions.get(name), args, release) === undefined || isIn(takenBack, release)) return;
+    addCall(shapeIn(this.#unsaved, name), args, release);
     if (!this.#isSaving && this.#client !== undefined) void this.#keepSaving();
   }
 

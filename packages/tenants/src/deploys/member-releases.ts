@@ -1,6 +1,7 @@
-import { list, nothing, optional, struct, trailing, utf8, varint } from '@flotilla/bytes/internal';
+import { flag, list, nothing, optional, struct, trailing, utf8, varint } from '@flotilla/bytes/internal';
 import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
 import type { DatabaseMember } from '../tenant-member.js';
 import { DEPLOYED_RELEASE, type DeployedRelease, type Release, type ReleaseFile } from './release.js';
 
@@ -9,6 +10,7 @@ const FILES_MAX = 4_096;
 
 /** What only a member with level 11 gets. */
 interface Details extends Pick<Release, 'name' | 'files'> {
+  readonly hasKeptName: boolean;
   /** The record of the rollout, as JSON. So no member learns of a held release before it learns of the hold. */
   readonly rollout: string;
 }
@@ -21,6 +23,7 @@ interface Answer {
 const DETAILS = struct<Details>({
   name: optional(utf8()),
   files: optional(list(struct<ReleaseFile>({ path: utf8(), digest: varint }))),
+  hasKeptName: flag,
   rollout: utf8(),
 });
 
@@ -41,6 +44,9 @@ const ANNOUNCE_RELEASE: RequestKind<{ readonly member: number }, undefined> = {
 
 /** A member that has not passed its check, or that runs release 0.8, is asked again after this time (ms). */
 const ASK_AGAIN_MS = 1_000;
+
+/** How often a starting member looks at its links, and for how long at most (ms). */
+const CONNECTING = { pollMs: 20, mostMs: 2_000 };
 
 interface Known {
   readonly hostEpoch: number | undefined;
@@ -73,12 +79,12 @@ export class MemberReleases {
     const migrations = own.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each));
     if (level < FeatureLevel.rollouts)
       return { release: { ...own, migrations, code: level >= FeatureLevel.codeDigests ? own.code : undefined } };
-    const { name, files = [] } = own;
+    const { name, files = [], hasKeptName = false } = own;
     const rollout = JSON.stringify(this.#member.rollout.record);
     return {
       // Further fields follow, so this one cannot be left out.
       release: { ...own, migrations, code: own.code ?? 0 },
-      details: { name, files: files.length > FILES_MAX ? undefined : own.files, rollout },
+      details: { name, files: files.length > FILES_MAX ? undefined : own.files, hasKeptName, rollout },
     };
   }
 
@@ -101,6 +107,16 @@ export class MemberReleases {
       return release === undefined && askedAt + ASK_AGAIN_MS <= runtime.now() && !this.#asking.has(member);
     };
     await Promise.all((peers?.connected() ?? []).filter(isDue).map((member) => this.#ask(member)));
+  }
+
+  /** Resolves once these members are connected, or seem to be down. A member may pass its check before it has links. */
+  async untilConnected(members: readonly number[]): Promise<void> {
+    const { node, runtime, signal } = this.#member;
+    const [peers, until] = [peersOf(node), runtime.now() + CONNECTING.mostMs];
+    const isAwaited = ({ id }: { readonly id: number }): boolean =>
+      members.includes(id) && peers?.isReachable(id) === false && !peers.hasLinkFailed(id);
+    while (peers?.all().some(isAwaited) === true && runtime.now() < until && !signal.aborted)
+      await delay(runtime, CONNECTING.pollMs);
   }
 
   /** Resolves once the others that answer know this member's release. Never rejects. */
@@ -137,5 +153,6 @@ export class MemberReleases {
 /** @param texts Those of this member's migrations, by id */
 function releaseIn({ release, details }: Answer, texts: ReadonlyMap<string, string>): DeployedRelease {
   const migrations = release.migrations.map((each) => ({ ...each, text: each.text || (texts.get(each.id) ?? '') }));
-  return { ...release, migrations, code: release.code || undefined, name: details?.name, files: details?.files };
+  const { name, files, hasKeptName = false } = details ?? {};
+  return { ...release, migrations, code: release.code || undefined, name, files, hasKeptName };
 }

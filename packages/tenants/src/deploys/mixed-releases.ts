@@ -11,8 +11,11 @@ export class MixedReleasesWatch {
   #mixed: (Omit<MixedReleases, 'forMs'> & { readonly sinceMs: number }) | undefined;
 
   update(own: DeployedRelease, others: readonly DeployedRelease[], nowMs: number): void {
-    // One program has different ids under two versions of Flotilla.
-    const different = others.filter(({ firstDeploy }) => firstDeploy !== own.firstDeploy);
+    // One program has different ids under two versions of Flotilla, and if Deno may not read its packages.
+    const isAlike = (other: DeployedRelease): boolean =>
+      other.firstDeploy === own.firstDeploy ||
+      (differingFiles(own, other)?.length === 0 && isSameBuild(own, other, []));
+    const different = others.filter((other) => !isAlike(other));
     const files = new Set(different.flatMap((other) => differingFiles(own, other) ?? []));
     this.#mixed =
       different.length === 0

@@ -48,13 +48,23 @@ test.for<[string, number[], string | undefined, boolean]>([
 ])(
   'members whose %s has the versions %j, with the name %s, run one build: %s',
   ([path, versions, name, isOneBuild]) => {
-    const { newest } = viewAmong(versions.map((digest) => release(digest, { 'team.ts': 0, [path]: digest }, { name })));
+    const { newest } = viewAmong(versions.map((digest) => release(digest, { 'team.ts': 1, [path]: digest }, { name })));
     expect(newest === undefined).toBe(isOneBuild);
   },
 );
 
+test('a JSON file that a member has changed under the same name is a deploy', () => {
+  const [one, other] = [1, 2].map((id) => release(id, { 'fields.json': id }, { name: '1.0.0', hasKeptName: id === 2 }));
+  expect(viewAmong([one!, other!]).newest?.olderCode).toBeDefined();
+});
+
+test('a package that one member may not read makes no other build', () => {
+  const [one, other] = [release(1, { shop: 0 }), release(2, { shop: 7, '../node_modules/shop/index.js': 8 })];
+  expect(viewAmong([one, other]).newest).toBeUndefined();
+});
+
 test('during a deploy, each member of the new build can take a group, whatever its settings', () => {
-  const releases = [0, 0, 1, 1].map((code, at) => release(at + 1, { 'team.ts': code, 'settings.ts': at }));
+  const releases = [1, 1, 2, 2].map((code, at) => release(at + 1, { 'team.ts': code, 'settings.ts': at + 1 }));
   const { newest, firstDeploys } = viewAmong(releases);
   expect([newest?.members, [...firstDeploys.values()]]).toEqual([
     [3, 4],

@@ -96,3 +96,12 @@ test('members of Flotilla 0.9 and 0.10 that run one program are as new as a memb
   const record = deploy(deploy(deploy(undefined, 1, 9, []), 2, 10, [9]), 3, 11, [10, 9]);
   expect(record.firstDeploys.map(([, first]) => first)).toEqual([1, 1, 1]);
 });
+
+test('the record notes a member that has changed its code and kept its name', () => {
+  let record: DeployRecord | undefined;
+  const kept = ['v1', 'v1', 'v2'].map((name, id) => {
+    record = withDeploy(record, { id, name, schema: 1, migrations: [], functions: [] }, { member: 1, members: [1] });
+    return record.members[1]?.hasKeptName;
+  });
+  expect(kept).toEqual([undefined, true, undefined]);
+});

@@ -32,6 +32,7 @@ export interface FunctionOutline {
 /** A file by its path from the folder of `module`, or a package by its name. */
 export interface ReleaseFile {
   readonly path: string;
+  /** 0 for a package that this member may not read. */
   readonly digest: number;
 }
 
@@ -59,11 +60,13 @@ export interface DeployedRelease extends Release {
   readonly firstDeploy: number;
   /** The ids of the migrations that the cluster had taken back by then. */
   readonly reverted: readonly string[];
+  /** Whether its member had other code under the same name before. The name then says nothing about the build. */
+  readonly hasKeptName?: boolean;
 }
 
 const texts = list(utf8());
 export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
-  Omit<DeployedRelease, 'legacyIds' | 'digest' | 'name' | 'files'>
+  Omit<DeployedRelease, 'legacyIds' | 'digest' | 'name' | 'files' | 'hasKeptName'>
 >({
   id: varint,
   deploy: varint,

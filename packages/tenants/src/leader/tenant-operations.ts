@@ -236,6 +236,7 @@ export class TenantOperations {
       watch.rejected(error);
       throw error;
     });
+    if (ran.recorded !== undefined) this.#member.noteOrdered(tenant.group, ran.recorded.actions);
     const countRefusal = (): void => this.#meter.refusedAfterRun(calls, ran);
     const log = (payload: Payload): Promise<boolean> =>
       ran.log(payload).catch((error: unknown) => {

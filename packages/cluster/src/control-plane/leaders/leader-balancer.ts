@@ -222,8 +222,8 @@ export class LeaderBalancer {
 
   async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
     const { runtime, commands, electionTimeoutMs, metadata } = this.#options;
-    // A leader that a move takes out of its group hands over by itself at the end. Until then, the other voters may
-    // all decline to lead, and would give the group back each time.
+    // A leader that is to leave may refuse too, or a voter that declines to lead would give the group back each time.
+    // `PromotionPolicy` then ends the move without this transfer.
     const isOptional = this.#eligible().has(from) && metadata.state.level >= FeatureLevel.tenants;
     this.#transferring.set(group, Infinity);
     try {

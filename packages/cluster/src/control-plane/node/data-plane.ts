@@ -37,8 +37,9 @@ export interface DataPlaneOptions
 /** Makes the loop that replicates the groups of a member, from the settings of its node. */
 export function newDataPlane(options: DataPlaneOptions, peers: Peers, checks: ProgramChecks): RaftLoop {
   const { runtime, config, links, epoch, view, log, snapshots, onEvent } = options;
+  const groups = newHostedGroups(options, peers, checks);
   return new RaftLoop({
-    groups: newHostedGroups(options, peers, checks),
+    groups,
     log,
     snapshots,
     machineFolders: options.machineFolders,
@@ -47,7 +48,13 @@ export function newDataPlane(options: DataPlaneOptions, peers: Peers, checks: Pr
     runtime,
     tickMs: config.tickMs,
     epoch,
-    promotion: new PromotionPolicy({ runtime, view, peers, onEvent }),
+    promotion: new PromotionPolicy({
+      runtime,
+      view,
+      peers,
+      onEvent,
+      wishesOf: (group) => groups.set.get(group)?.machine.runningAhead,
+    }),
     rebuildPeers: { requests: options.requests, holdersOf: (group) => holdersOf(view.state, group, peers) },
     onRoom: (error) => onEvent(roomEvent(error)),
     onFailed: (error) => options.failed(error),

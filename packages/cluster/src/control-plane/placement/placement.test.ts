@@ -188,6 +188,17 @@ describe('promotion of a learner that has caught up', () => {
     expect(promotion(state, 1, 1, 2, conf([1], [2, 3]), [2])).toBeUndefined();
   });
 
+  test.for([
+    [undefined, undefined],
+    [{ hasLongWork: false, unfitLeaders: [] }, 'later'],
+    [{ hasLongWork: true, unfitLeaders: [] }, simple(4)],
+    [{ hasLongWork: false, unfitLeaders: [2] }, simple(4)],
+  ] as const)('a leader that is to leave, with the wishes %j, first gives the learner a vote', ([wishes, change]) => {
+    const state = stateOf({}, { 1: { voters: [2, 3, 4] } });
+    const led = { group: 1, leader: 1, conf: conf([1, 2, 3], [4]), isActive: () => true, caughtUp: [4], wishes };
+    expect({ change: promotionOf(state, { ...led, mayReplace: () => true }, 4) }).toMatchObject({ change });
+  });
+
   test('two voters grow to three by a simple change', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 3] } });
     expect(promotion(state, 1, 1, 3, conf([1, 2], [3]))).toMatchObject(simple(3));

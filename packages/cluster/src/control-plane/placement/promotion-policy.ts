@@ -10,6 +10,7 @@ import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
+import type { RunningAhead } from '../../host/running-ahead.js';
 import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP } from '../control/member-requests.js';
 import type { Peers } from '../control/peers.js';
@@ -17,7 +18,12 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import { isMajority, mayLeave, simpleChange } from './placement-plan.js';
 
-type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'onEvent'>;
+type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'onEvent'> & {
+  /** What the machine of a group says about its leader, if it says anything. */
+  readonly wishesOf: (group: number) => LeaderWishes | undefined;
+};
+
+type LeaderWishes = Pick<RunningAhead, 'hasLongWork' | 'unfitLeaders'>;
 
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.
@@ -27,7 +33,8 @@ type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' 
  * - If a voter is to leave, one joint change adds the learner and removes that voter. A live voter stays until the
  *   learner has applied its log. A dead one is replaced at once, since the stored log is enough for a quorum.
  * - A voter leaves group 0 only after all data groups.
- * - A leader hands over before it leaves. If it is the only voter, the learner is first promoted beside it.
+ * - A leader hands over before it leaves. If it is the only voter, or may refuse to hand over yet, the learner is
+ *   first promoted beside it.
  * - Nothing changes unless a quorum of the new voters is active.
  */
 export class PromotionPolicy implements LearnerPromotion {
@@ -52,7 +59,15 @@ export class PromotionPolicy implements LearnerPromotion {
     const live = caughtUp.filter(isUp);
     const mayReplace = (voter: number): boolean =>
       state.level < FeatureLevel.catchUpRequests || !isUp(voter) || this.#learners.isReady(group, learner);
-    const led = { group, leader: peers.nodeId, conf, isActive, caughtUp: live, mayReplace };
+    const led = {
+      group,
+      leader: peers.nodeId,
+      conf,
+      isActive,
+      caughtUp: live,
+      mayReplace,
+      wishes: this.#options.wishesOf(group),
+    };
     const change = promotionOf(state, led, learner);
     // A node whose process just ended counts as active for a moment longer.
     return change === undefined && live.length < caughtUp.length ? 'later' : change;
@@ -75,6 +90,7 @@ export interface LeaderView {
   readonly caughtUp: readonly number[];
   /** Whether the learner may take this voter's place now. */
   readonly mayReplace: (voter: number) => boolean;
+  readonly wishes?: LeaderWishes | undefined;
 }
 
 /** The change that promotes a caught-up learner. Undefined: no promotion. `later`: ask again soon. */
@@ -93,12 +109,29 @@ export function promotionOf(
   const isOnlyVoterLeaving = conf.voters.length === 1 && leaving.includes(leader) && mayLeave(state, group, leader);
   if (isOnlyVoterLeaving) return isMajority(added, isActive) ? promote(learner) : 'later';
   const mayGo = leaving.filter((voter) => voter !== leader && mayLeave(state, group, voter));
-  if (mayGo.length === 0) return undefined;
+  if (mayGo.length === 0)
+    return leaving.length === 1 && mayLeave(state, group, leader) && leaving.includes(leader)
+      ? besideLeader(led, learner)
+      : undefined;
   const without = (out: number): readonly number[] => added.filter((voter) => voter !== out);
   const out = mayGo.find((voter) => isMajority(without(voter), isActive));
   return out !== undefined && led.mayReplace(out)
     ? joint(add(learner), { type: ConfChangeType.RemoveNode, nodeId: out })
     : 'later';
+}
+
+/**
+ * The balancer moves the leadership away from a leader that is to leave, but that leader refuses while it has long work
+ * or the successor declines. With the learner as a further voter, the leader is removed instead, and picks a successor.
+ */
+function besideLeader(
+  { leader, conf, isActive, mayReplace, wishes }: LeaderView,
+  learner: number,
+): ConfChange | 'later' | undefined {
+  if (wishes === undefined) return undefined;
+  const mayRefuse = wishes.hasLongWork || conf.voters.some((voter) => wishes.unfitLeaders.includes(voter));
+  const staying = [...conf.voters.filter((voter) => voter !== leader), learner];
+  return mayRefuse && isMajority(staying, isActive) && mayReplace(leader) ? promote(learner) : 'later';
 }
 
 /** Whether the group's target has the node as a voter, and the node may vote. */

@@ -97,7 +97,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
   }
 
   mayLead(group: number, member: number): boolean {
-    return this.started?.rollout.mayRun(group, member) !== false;
+    return this.#replicas.find(group)?.barredLeaders.includes(member) !== true;
   }
 
   queueOf({ group, store, address }: StoredInstance): TenantQueue {

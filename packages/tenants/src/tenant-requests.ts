@@ -180,7 +180,7 @@ export class TenantRequests {
     // Without arguments, it stands in for a command that its caller has given up. Its failure must be logged.
     if (kind === 'commands' && call.args.length === 0) return true;
     if (!this.#member.runner.code[kind].includes(call.name)) return false;
-    if (newer === undefined) this.#parts.deploys.noteCall(call.name, argumentsOf(call), release, group);
+    if (newer?.olderCode === undefined) this.#parts.deploys.noteCall(call.name, argumentsOf(call), release, group);
     return newer?.olderCode?.obstacleTo(call) === undefined;
   }
 

@@ -30,12 +30,13 @@ async function withOneReplica(world: VirtualWorld) {
   return cluster;
 }
 
-test.for<[string, string[], string, boolean]>([
-  ['an earlier release', ['second', 'third'], 'second', true],
-  ['a release that was taken back', ['second', 'first', 'third'], 'second', false],
-  ['a page that outlasts such a release', ['second', 'first'], 'first', false],
+test.for<[string, string[], string[], boolean]>([
+  ['an earlier release', ['second', 'third'], ['second'], true],
+  ['a release that was taken back', ['second', 'first', 'third'], ['second'], false],
+  ['a page that outlasts such a release', ['second', 'first'], ['second', 'first'], false],
+  ['only the release that came back', ['second', 'first'], ['first'], true],
 ])(
-  'a property that %s has passed (deploys %j, call under %s) is known: %s',
+  'a property that %s has passed (deploys %j, calls under %j) is known: %s',
   async ([, deploys, calledUnder, isKnown]) => {
     const world = new VirtualWorld({ seed: 1 });
     const play = async (): Promise<void> => {
@@ -44,7 +45,7 @@ test.for<[string, string[], string, boolean]>([
       for (const name of deploys) {
         await cluster.advance(1_000);
         for (const member of cluster.names) await cluster.restart(member, { machine: release(name) });
-        if (name === calledUnder) await cluster.of('a').pay({ currency: 'JPY' });
+        if (calledUnder.includes(name)) await cluster.of('a').pay({ currency: 'JPY' });
       }
       await cluster.advance(1_000);
       await cluster.restart('n2', { machine: release('next') });

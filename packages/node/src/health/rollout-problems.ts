@@ -74,7 +74,7 @@ function mixedProblems(database: string, all: readonly MemberTenantsReport[], na
   const sentences = [
     `${finding}: ${membersText(releaseTotals(serving), nameOf)}`,
     ...(files.length === 0 ? [] : [`They differ in ${files.join(', ')}`]),
-    ...(mixed.every(({ isOneBuild }) => isOneBuild) ? ['Only settings differ, so calls are served as usual'] : []),
+    ...(mixed.every(({ isOneBuild }) => isOneBuild) ? ['Only settings seem to differ, so no call is refused'] : []),
     "Finish the deploy, or read a computer's settings from the environment instead of importing them",
   ];
   return [problem('releases_mixed', sentences.join('. '), { nodes: serving.map(({ node }) => node) })];

@@ -68,9 +68,9 @@ export function addCall(shape: Shape, args: readonly unknown[], release: number)
   limitNames(shape);
 }
 
-/** Adds the parts of another shape of the same function. */
-export function addShape(shape: Shape, other: Shape): void {
-  addParts(shape, other);
+/** Adds the parts of another shape of the same function. @param isClaimed Whether known parts may get its release */
+export function addShape(shape: Shape, other: Shape, isClaimed: boolean = true): void {
+  addParts(shape, other, isClaimed);
   limitNames(shape);
 }
 
@@ -98,8 +98,11 @@ function partOf({ parts }: Shape, name: string): Shape | undefined {
   return parts.get(ANY_NAME) ?? parts.get(hashOf(name));
 }
 
-function addParts(place: Shape, other: Shape): void {
-  for (const [name, part] of other.parts) addParts(addPart(place, name, part.since), part);
+function addParts(place: Shape, other: Shape, isClaimed: boolean = true): void {
+  for (const [name, part] of other.parts) {
+    const known = isClaimed ? undefined : (place.parts.get(ANY_NAME) ?? place.parts.get(name));
+    addParts(known ?? addPart(place, name, part.since), part, isClaimed);
+  }
 }
 
 function addPart(place: Shape, name: number, since: number): Shape {

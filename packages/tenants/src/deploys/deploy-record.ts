@@ -95,16 +95,29 @@ export function isNewDeploy({ firstDeploys }: DeployRecord, { id, legacyIds = []
 
 /**
  * The first deploy of the release on which a new one builds. That is the one which most members have, since the team
- * may have gone back from later ones. But if the new release has the very code of an earlier one, it reverts to that.
+ * may have gone back from later ones.
  */
-export function baseOf({ firstDeploys, members, digests = [] }: DeployRecord, { digest }: Release): number {
-  const byRelease = new Map(firstDeploys);
-  const ofMembers = Object.values(members)
+export function baseOf(record: DeployRecord): number {
+  const byRelease = new Map(record.firstDeploys);
+  const ofMembers = Object.values(record.members)
     .map(({ release, deploy }) => byRelease.get(release) ?? deploy)
     .toSorted((one, other) => one - other);
   const usual = ofMembers[Math.floor((ofMembers.length - 1) / 2)] ?? 0;
-  const alike = digests.flatMap(([each, deploy]) => (each === digest && deploy <= usual ? [deploy] : []));
-  return alike.length === 0 ? usual : Math.max(...alike);
+  return revertedTo(record, usual) ?? usual;
+}
+
+/**
+ * A commit that reverts has the files of an earlier release under a new name. It knows only the calls of that release.
+ * Returns the first deploy of that one, if the release with this first deploy is such a commit.
+ */
+export function revertedTo({ digests = [] }: Pick<DeployRecord, 'digests'>, firstDeploy: number): number | undefined {
+  const earlier = digests.filter(([, deploy]) => deploy <= firstDeploy).toSorted((one, other) => one[1] - other[1]);
+  const [own, ownDeploy] = earlier.at(-1) ?? [];
+  if (ownDeploy !== firstDeploy) return undefined;
+  const other = earlier.findLastIndex(([digest]) => digest !== own);
+  // The releases right before it may have the same files, and differ in what Flotilla does not see.
+  const [, alike] = (other === earlier.length - 2 && earlier.slice(0, -1).findLast(([digest]) => digest === own)) || [];
+  return alike === undefined ? undefined : (revertedTo({ digests }, alike) ?? alike);
 }
 
 /** The record after a member has passed with a release. @param members The ids of all members */
@@ -143,7 +156,8 @@ export function withDeploy(
       ...(record?.firstDeploys ?? []).filter(([id]) => id !== release.id),
       [release.id, firstDeploy] as const,
     ].slice(-RELEASES_MAX),
-    digests: [...digests, [release.digest ?? 0, firstDeploy] as const].slice(-RELEASES_MAX),
+    // Without `module`, a helper may have changed although the digest has not.
+    digests: [...digests, [(release.files && release.digest) ?? release.id, firstDeploy] as const].slice(-RELEASES_MAX),
     members: {
       ...Object.fromEntries(others),
       [member]: { release: release.id, deploy, name, ...(hasKeptName && { hasKeptName }) },

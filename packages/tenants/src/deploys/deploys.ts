@@ -21,6 +21,8 @@ import type { DeployedRelease, MigrationList, Release } from './release.js';
 
 /** No data group has this id, so it stands for those outside the canary. */
 const USUAL_GROUP = 0;
+/** Releases of one name that stay mixed for this long are no deploy, but settings that somebody has edited (ms). */
+const DEPLOY_MS = 30 * 60_000;
 
 /** Decides which release a call runs on, and which migrations its tenant needs. */
 export class Deploys {
@@ -37,9 +39,7 @@ export class Deploys {
   /** By whether they are for the groups of the canary. They hold for this count of the rollout's changes. */
   readonly #views = new Map<boolean, ReleaseView>();
   #viewedChanges = -1;
-  /** The first deploys of the releases that the cluster has had after this one, and those of this very build. */
-  readonly #laterDeploys = new Set<number>();
-  readonly #ownDeploys = new Set<number>();
+  #staysMixed = false;
 
   constructor(member: DatabaseMember, code: MemberCode, scratch: string) {
     const own = (this.own = member.runner.code.release);
@@ -86,7 +86,9 @@ export class Deploys {
 
   /** Call it once a second. Never rejects. */
   async refresh(): Promise<void> {
-    const { state } = this;
+    const [{ state }, staysMixed] = [this, (this.mixed?.forMs ?? 0) >= DEPLOY_MS];
+    if (staysMixed !== this.#staysMixed) this.#views.clear();
+    this.#staysMixed = staysMixed;
     if (state.kind !== 'accepted' || state.record !== undefined) await this.#others.refresh();
   }
 
@@ -206,13 +208,21 @@ export class Deploys {
     return this.#member.rollout.isCanary(senderGroup) ? this.#viewFor(group).barred : undefined;
   }
 
-  /** Records a call that needs no newer release. @param id See `newerFor` */
+  /** Records a call that this member's code runs unchecked. @param id See `newerFor` */
   noteCall(name: string, args: readonly unknown[], id: number, group: number): void {
     const { firstDeploys } = this.#viewFor(group);
-    // The pages, timers and messages of a later release outlast its members. Their calls are not this release's.
-    const mayBeOfLater = id < RELEASE_IDS_FROM && this.#laterDeploys.size > 0;
-    const firstDeploy = firstDeploys.get(id) ?? firstDeploys.get(this.own.id);
-    if (firstDeploy !== undefined && !mayBeOfLater) this.known.note(name, args, firstDeploy);
+    const own = firstDeploys.get(this.own.id);
+    if (own === undefined) return;
+    const ofCaller = firstDeploys.get(id) ?? own;
+    // The pages, timers and messages of a later release outlast its members, so their names stay that release's.
+    const isClaimed = id >= RELEASE_IDS_FROM;
+    this.known.note(name, args, { release: ofCaller === own ? (this.#revertsTo ?? own) : ofCaller, isClaimed });
+  }
+
+  /** See `revertedTo`. */
+  get #revertsTo(): number | undefined {
+    const { state } = this;
+    return state.kind === 'accepted' ? state.revertsTo : undefined;
   }
 
   /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
@@ -252,19 +262,6 @@ export class Deploys {
   #releasesChanged(): void {
     this.#member.rollout.changes++;
     this.#noteMixed();
-    this.#noteLaterDeploys();
-  }
-
-  #noteLaterDeploys(): void {
-    const [{ state }, own, { firstDeploys }] = [this, this.#accepted, this.#viewFor(USUAL_GROUP)];
-    if (own === undefined || state.kind !== 'accepted') return;
-    const running = this.#others.all.map(([, release]) => release);
-    for (const { id, firstDeploy } of running)
-      if (firstDeploys.get(id) === firstDeploys.get(own.id)) this.#ownDeploys.add(firstDeploy);
-    const recorded = state.record?.firstDeploys.map(([, deploy]) => deploy) ?? [];
-    for (const deploy of [...recorded, ...running.map(({ firstDeploy }) => firstDeploy)])
-      if (deploy > own.firstDeploy) this.#laterDeploys.add(deploy);
-    for (const deploy of this.#ownDeploys) this.#laterDeploys.delete(deploy);
   }
 
   /** Held and withdrawn members differ on purpose. */
@@ -286,6 +283,8 @@ export class Deploys {
         others: this.#others.all,
         mayRun: (id) => rollout.mayRun(group, id),
         known: this.known,
+        staysMixed: this.#staysMixed,
+        revertsTo: this.#revertsTo,
       });
     this.#views.set(isCanary, view);
     return view;

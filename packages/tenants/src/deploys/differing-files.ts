@@ -17,8 +17,7 @@ export function differingFiles(one: Release, other: Release): string[] | undefin
 }
 
 /**
- * Whether two releases have the same name, functions, files and packages, apart from settings files. A file has
- * settings if it differs on every member, or if it is JSON and the releases have a name that changes with each deploy.
+ * Whether two releases have the same name and code, apart from files that differ on every member.
  *
  * @param running The release of each member
  */
@@ -26,29 +25,49 @@ export function hasSameCode(one: DeployedRelease, other: DeployedRelease, runnin
   const paths = differingFiles(one, other);
   // Flotilla 0.10 tells only a digest, which leaves out the packages.
   if (paths === undefined) return (one.files ?? other.files) !== undefined && one.code === other.code;
-  if (one.name !== other.name || outlineOf(one) !== outlineOf(other)) return false;
-  const hasName = one.name !== undefined && one.hasKeptName !== true && other.hasKeptName !== true;
+  if (one.name !== other.name || signaturesOf(one) !== signaturesOf(other)) return false;
   const all = running.map(digestsOf);
   const differsEverywhere = (path: string): boolean =>
-    all.length >= MEMBERS_MIN[hasName ? 'withName' : 'withoutName'] &&
+    all.length >= MEMBERS_MIN[haveTrustedName(one, other) ? 'withName' : 'withoutName'] &&
     new Set(all.map((digests) => digests.get(path))).size === all.length;
-  return paths.every((path) => (hasName && path.endsWith('.json')) || differsEverywhere(path));
+  return paths.every(differsEverywhere);
 }
 
-/** Whether two releases are one build, on computers with different settings. Neither is then newer. */
+/** Whether two releases are one build, on computers that each have their own settings. Neither is then newer. */
 export function isSameBuild(one: DeployedRelease, other: DeployedRelease, running: readonly Release[]): boolean {
-  const hasSameMigrations = migrationsOf(one) === migrationsOf(other);
-  return hasSameMigrations && differingFiles(one, other) !== undefined && hasSameCode(one, other, running);
+  return haveSameMigrations(one, other) && differingFiles(one, other) !== undefined && hasSameCode(one, other, running);
+}
+
+/**
+ * The same, or only their name says so, as for settings that differ by region. Both then run the same calls. But one
+ * stays the newer, since a team may deploy by adding members, and never change the name.
+ */
+export function takesSameCalls(one: DeployedRelease, other: DeployedRelease, running: readonly Release[]): boolean {
+  const isNamedAlike =
+    haveTrustedName(one, other) &&
+    differingFiles(one, other) !== undefined &&
+    haveSameMigrations(one, other) &&
+    outlineOf(one) === outlineOf(other);
+  return isNamedAlike || isSameBuild(one, other, running);
+}
+
+function haveTrustedName(one: DeployedRelease, other: DeployedRelease): boolean {
+  return one.name !== undefined && one.name === other.name && one.hasKeptName !== true && other.hasKeptName !== true;
+}
+
+function haveSameMigrations(one: Release, other: Release): boolean {
+  const namesOf = ({ migrations }: Release): string => JSON.stringify(migrations.map(({ name }) => name));
+  return one.schema === other.schema && namesOf(one) === namesOf(other);
 }
 
 function digestsOf({ files = [] }: Release): Map<string, number> {
   return new Map(files.map(({ path, digest }) => [path, digest]));
 }
 
-function outlineOf({ functions }: Release): string {
+function signaturesOf({ functions }: Release): string {
   return JSON.stringify(functions.map(({ name, parameters }) => [name, parameters]));
 }
 
-function migrationsOf({ schema, migrations }: Release): string {
-  return JSON.stringify([schema, migrations.map(({ name }) => name)]);
+function outlineOf({ functions }: Release): string {
+  return JSON.stringify(functions.map(({ name, parameters, words }) => [name, parameters, words]));
 }

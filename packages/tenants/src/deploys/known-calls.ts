@@ -36,6 +36,16 @@ interface StoredCalls {
   readonly takenBack?: TakenBack | undefined;
 }
 
+/** Who has made a call. */
+interface CallMaker {
+  /** The number of a first deploy. */
+  readonly release: number;
+  /** False if any release may have made the call. It then adds only the names that no release has had. */
+  readonly isClaimed: boolean;
+}
+
+type Unsaved = Readonly<Record<'claimed' | 'others', Map<string, Shape>>>;
+
 interface Calls {
   readonly functions: Map<string, Shape>;
   takenBack: TakenBack | undefined;
@@ -48,7 +58,7 @@ export class KnownCalls {
   #stored: Calls = { functions: new Map(), takenBack: undefined };
   #readAt = -Infinity;
   #reading: Promise<void> | undefined;
-  #unsaved = new Map<string, Shape>();
+  #unsaved: Unsaved = { claimed: new Map(), others: new Map() };
   #isSaving = false;
 
   constructor(member: DatabaseMember) {
@@ -60,11 +70,11 @@ export class KnownCalls {
     this.#client = client;
   }
 
-  /** @param release The first deploy of the release that has made the call */
-  note(name: string, args: readonly unknown[], release: number): void {
+  note(name: string, args: readonly unknown[], { release, isClaimed }: CallMaker): void {
     const { functions, takenBack } = this.#stored;
-    if (unknownPartOf(functions.get(name), args, release) === undefined || isIn(takenBack, release)) return;
-    addCall(shapeIn(this.#unsaved, name), args, release);
+    const unknown = unknownPartOf(functions.get(name), args, isClaimed ? release : Infinity);
+    if (unknown === undefined || isIn(takenBack, release)) return;
+    addCall(shapeIn(isClaimed ? this.#unsaved.claimed : this.#unsaved.others, name), args, release);
     if (!this.#isSaving && this.#client !== undefined) void this.#keepSaving();
   }
 
@@ -97,14 +107,18 @@ export class KnownCalls {
   async #keepSaving(): Promise<void> {
     const { runtime, signal } = this.#member;
     this.#isSaving = true;
-    for (let failures = 0; this.#unsaved.size > 0 && !signal.aborted;) {
+    for (let failures = 0; this.#unsaved.claimed.size + this.#unsaved.others.size > 0 && !signal.aborted;) {
       const saved = this.#unsaved;
-      this.#unsaved = new Map();
+      this.#unsaved = { claimed: new Map(), others: new Map() };
       try {
-        await this.#update(this.#client as FlotillaClient, ({ functions }) => addAll(functions, saved));
+        await this.#update(this.#client as FlotillaClient, ({ functions }) => {
+          addAll(functions, saved.claimed);
+          addAll(functions, saved.others, false);
+        });
         failures = 0;
       } catch {
-        addAll(this.#unsaved, saved);
+        addAll(this.#unsaved.claimed, saved.claimed);
+        addAll(this.#unsaved.others, saved.others);
         failures++;
       }
       await Promise.allSettled([delay(runtime, backoffMs(PAUSES, failures + 1), signal)]);
@@ -167,8 +181,8 @@ function shapeIn(functions: Map<string, Shape>, name: string): Shape {
   return shape;
 }
 
-function addAll(functions: Map<string, Shape>, others: ReadonlyMap<string, Shape>): void {
-  for (const [name, other] of others) addShape(shapeIn(functions, name), other);
+function addAll(functions: Map<string, Shape>, others: ReadonlyMap<string, Shape>, isClaimed: boolean = true): void {
+  for (const [name, other] of others) addShape(shapeIn(functions, name), other, isClaimed);
 }
 
 function isIn(takenBack: TakenBack | undefined, release: number): boolean {

@@ -1,5 +1,5 @@
 import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { differingFiles, isSameBuild } from './differing-files.js';
+import { differingFiles, isSameBuild, takesSameCalls } from './differing-files.js';
 import type { DeployedRelease } from './release.js';
 
 const FILES_SHOWN_MAX = 5;
@@ -23,7 +23,7 @@ export class MixedReleasesWatch {
         : {
             sinceMs: this.#mixed?.sinceMs ?? nowMs,
             files: [...files].slice(0, FILES_SHOWN_MAX),
-            isOneBuild: different.every((other) => isSameBuild(own, other, [own, ...others])),
+            isOneBuild: different.every((other) => takesSameCalls(own, other, [own, ...others])),
           };
   }
 

@@ -20,6 +20,8 @@ import {
   hasNewMigrations,
   isNewDeploy,
   newMigrationsOf,
+  firstDeployOf,
+  revertedTo,
   withDeploy,
 } from './deploy-record.js';
 import { checkAgainst, checkRenames } from './deploy-rules.js';
@@ -39,7 +41,12 @@ type Stored = NonNullable<Awaited<ReturnType<FlotillaClient['get']>>>;
 /** Where the release of this member stands. While it is `trying`, it runs new migrations on copies. */
 export type ReleaseState =
   | { readonly kind: 'checking' | 'trying'; readonly obstacle?: string }
-  | { readonly kind: 'accepted'; readonly deploy: number; readonly record: DeployRecord | undefined }
+  | {
+      readonly kind: 'accepted';
+      readonly deploy: number;
+      readonly record: DeployRecord | undefined;
+      readonly revertsTo?: number | undefined;
+    }
   | { readonly kind: 'refused'; readonly error: FlotillaError };
 
 /** Resolves to a client of the member's own cluster, once its node is ready. */
@@ -112,9 +119,11 @@ export class ReleaseCheck {
         peersOf(node)
           ?.all()
           .map(({ id }) => id) ?? [];
-      if (record !== undefined && isNewDeploy(record, release))
-        await this.#known.forgetBetween(client, [baseOf(record, release), record.deploy + 1]);
-      record = withDeploy(record, release, { member: node.nodeId, members });
+      const next = withDeploy(record, release, { member: node.nodeId, members });
+      // A commit that reverts keeps the names of the release before it, so that its pages cannot pass them as new.
+      if (record !== undefined && isNewDeploy(record, release) && revertedTo(next, next.deploy) === undefined)
+        await this.#known.forgetBetween(client, [baseOf(record), next.deploy]);
+      record = next;
       const { succeeded } = await client
         .txn()
         .if(isUnchanged(key, stored), isUnchanged(ROLLOUT_KEY, storedRollout))
@@ -124,7 +133,8 @@ export class ReleaseCheck {
     }
     // An unchanged release does not wait for the other databases.
     void joint.pass(database);
-    this.state = { kind: 'accepted', deploy: record.members[node.nodeId]?.deploy ?? 0, record };
+    const revertsTo = revertedTo(record, firstDeployOf(record, release) ?? 0);
+    this.state = { kind: 'accepted', deploy: record.members[node.nodeId]?.deploy ?? 0, record, revertsTo };
     return true;
   }
 

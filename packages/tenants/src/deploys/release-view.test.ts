@@ -38,24 +38,31 @@ const viewAmong = ([own, ...others]: DeployedRelease[], barred: number[] = []) =
     known: NO_CALLS,
   });
 
-test.for<[string, number[], string | undefined, boolean]>([
-  ['settings.json', [1, 2], 'v1', true],
-  ['settings.json', [1, 1, 2, 2], undefined, false],
-  ['settings.ts', [1, 1, 2], 'v1', false],
-  ['settings.ts', [1, 2, 3], 'v1', true],
-  ['settings.ts', [1, 2, 3], undefined, false],
-  ['settings.ts', [1, 2, 3, 4], undefined, true],
-])(
-  'members whose %s has the versions %j, with the name %s, run one build: %s',
-  ([path, versions, name, isOneBuild]) => {
-    const { newest } = viewAmong(versions.map((digest) => release(digest, { 'team.ts': 1, [path]: digest }, { name })));
-    expect(newest === undefined).toBe(isOneBuild);
-  },
-);
+test.for<[number[], string | undefined, string]>([
+  [[1, 1, 2, 2], undefined, 'checked'],
+  [[1, 2, 3], undefined, 'checked'],
+  [[1, 1, 2], 'v1', 'unchecked'],
+  [[1, 2, 3], 'v1', 'one build'],
+  [[1, 2, 3, 4], undefined, 'one build'],
+])('members whose settings have the versions %j, under the name %s: %s', ([versions, name, kind]) => {
+  const { newest, firstDeploys } = viewAmong(
+    versions.map((digest) => release(digest, { 'team.ts': 1, 'settings.ts': digest }, { name })),
+  );
+  expect(newest === undefined ? 'one build' : newest.olderCode === undefined ? 'unchecked' : 'checked').toBe(kind);
+  expect(new Set(firstDeploys.values()).size > 1).toBe(kind === 'checked');
+});
 
-test('a JSON file that a member has changed under the same name is a deploy', () => {
+test('under one name, other words in a function are a deploy', () => {
+  const functions = [{ name: 'add', parameters: 1, words: ['currency'] }];
+  const [one, other] = [release(1, { a: 1 }, { name: 'v1' }), release(2, { a: 2 }, { name: 'v1', functions })];
+  expect(viewAmong([one, other]).newest?.olderCode).toBeDefined();
+});
+
+test('a JSON file that a member has changed under the same name is a deploy, until that lasts too long', () => {
   const [one, other] = [1, 2].map((id) => release(id, { 'fields.json': id }, { name: '1.0.0', hasKeptName: id === 2 }));
   expect(viewAmong([one!, other!]).newest?.olderCode).toBeDefined();
+  const { newest } = viewOf({ own: one, others: [[2, other!]], mayRun: () => true, known: NO_CALLS, staysMixed: true });
+  expect(newest).toMatchObject({ members: [2], olderCode: undefined });
 });
 
 test('a package that one member may not read makes no other build', () => {

@@ -1,5 +1,5 @@
 // What follows for one group from the releases that the members have now.
-import { hasSameCode, isSameBuild } from './differing-files.js';
+import { hasSameCode, isSameBuild, takesSameCalls } from './differing-files.js';
 import type { KnownCalls } from './known-calls.js';
 import { includesAll } from './migration-identity.js';
 import { OlderCode } from './older-code.js';
@@ -27,7 +27,7 @@ export interface ReleaseView {
   readonly barred: NewerRelease | undefined;
   /** A group that went to one of these would come back with the next call. */
   readonly olderMembers: readonly number[];
-  /** By the id of each release that a member has: the first deploy of its build. */
+  /** By the id of each release that a member has: the first deploy of any that takes the same calls. */
   readonly firstDeploys: ReadonlyMap<number, number>;
 }
 
@@ -38,19 +38,29 @@ export interface ViewParts {
   /** Whether another member may run the tenants of the group. */
   readonly mayRun: (member: number) => boolean;
   readonly known: Pick<KnownCalls, 'unknownPartOf'>;
+  /** Whether the members have had different releases for longer than any deploy takes. */
+  readonly staysMixed?: boolean;
+  /** See `revertedTo`. */
+  readonly revertsTo?: number | undefined;
 }
 
-export function viewOf({ own, others, mayRun, known }: ViewParts): ReleaseView {
+export function viewOf({ own, others, mayRun, known, staysMixed, revertsTo }: ViewParts): ReleaseView {
   const running = [...(own === undefined ? [] : [own]), ...others.map(([, release]) => release)];
   const distinct = [...new Map(running.map((release) => [release.id, release])).values()];
-  const firstDeploys = new Map(
-    distinct.map((release) => {
-      const builds = distinct.filter((other) => other === release || isSameBuild(release, other, running));
-      return [release.id, Math.min(...builds.map(({ firstDeploy }) => firstDeploy))];
-    }),
-  );
+  const firstDeploysBy = (isAlike: typeof isSameBuild): Map<number, number> =>
+    new Map(
+      distinct.map((release) => {
+        const alike = distinct.filter((other) => other === release || isAlike(release, other, running));
+        return [release.id, Math.min(...alike.map(({ firstDeploy }) => firstDeploy))];
+      }),
+    );
+  const trusted = (release: DeployedRelease): DeployedRelease =>
+    staysMixed === true ? { ...release, hasKeptName: false } : release;
+  const haveSameCalls = (one: DeployedRelease, other: DeployedRelease): boolean =>
+    takesSameCalls(trusted(one), trusted(other), running);
+  const [builds, firstDeploys] = [firstDeploysBy(isSameBuild), firstDeploysBy(haveSameCalls)];
   const isOfOneBuild = (one: DeployedRelease, other: DeployedRelease): boolean =>
-    firstDeploys.get(one.id) === firstDeploys.get(other.id);
+    builds.get(one.id) === builds.get(other.id);
   const isAhead = (one: DeployedRelease, other: DeployedRelease): boolean =>
     !isOfOneBuild(one, other) && isNewer(one, other);
   const fit = others.filter(([member]) => mayRun(member));
@@ -65,7 +75,10 @@ export function viewOf({ own, others, mayRun, known }: ViewParts): ReleaseView {
     const holders = fit.filter(([, each]) => isOfOneBuild(each, release) || isAhead(each, release));
     newer.set(release.id, {
       release,
-      olderCode: hasSameCode(own, release, running) ? undefined : new OlderCode(own, release, known),
+      olderCode:
+        hasSameCode(own, release, running) || haveSameCalls(own, release)
+          ? undefined
+          : new OlderCode({ ...own, firstDeploy: revertsTo ?? own.firstDeploy }, release, known),
       given: isBarred ? undefined : given,
       members: isAhead(release, own) && !isBarred ? holders.map(([id]) => id) : [],
       isBarred,

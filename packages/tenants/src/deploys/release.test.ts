@@ -69,19 +69,27 @@ test.for<[string, string[], boolean]>([
   expect([isNewer(other, one), isNewer(one, other)]).toEqual([isAhead, !isAhead]);
 });
 
-test.for<[string, string, number, number]>([
-  ['a release that all members have', '111 222', 9, 2],
-  ['a release that only one member got', '111 2', 9, 1],
-  ['going back', '111 222 111', 9, 1],
-  ['a commit that reverts', '111 222', 1, 1],
-  ['a change that no digest shows', '111 222', 2, 2],
-])('after %s (%s), a new release with the digest %i builds on deploy %i', ([, deploys, digest, base]) => {
-  const releaseOf = (id: number, code = id) => ({ id, digest: code, schema: 1, migrations: [], functions: [] });
+test.for<[string, string, number[], number]>([
+  ['a release that all members have', '111 222', [1, 2], 2],
+  ['a release that only one member got', '111 2', [1, 2], 1],
+  ['going back', '111 222 111', [1, 2], 1],
+  ['a commit that reverts', '111 222 333', [1, 2, 1], 1],
+  ['two such commits', '111 222 333 444 555', [1, 2, 1, 4, 1], 1],
+  ['a change that no digest shows', '111 222', [1, 1], 2],
+])('after %s (%s, with the digests %j), a new release builds on deploy %i', ([, deploys, digests, base]) => {
+  const releaseOf = (id: number) => ({
+    id,
+    digest: digests[id - 1]!,
+    files: [],
+    schema: 1,
+    migrations: [],
+    functions: [],
+  });
   let record: DeployRecord | undefined;
   for (const round of deploys.split(' '))
     for (const [at, id] of round.split('').entries())
       record = withDeploy(record, releaseOf(Number(id)), { member: at + 1, members: [1, 2, 3] });
-  expect(baseOf(record!, releaseOf(9, digest))).toBe(base);
+  expect(baseOf(record!)).toBe(base);
 });
 
 test('once no member has its earlier id, a program that comes back is a deploy like any other', () => {

@@ -30,10 +30,15 @@ export class Rollout {
     this.#releasesOf = releasesOf;
   }
 
+  /** Whether any release is held or withdrawn. */
+  get isInForce(): boolean {
+    return this.record.canary !== undefined || this.record.withdrawn.length > 0;
+  }
+
   /** That of the member's database that is least trusted. */
   standingOf(member: number = this.#node.nodeId): ReleaseStanding {
     const { record } = this;
-    if (record.canary === undefined && record.withdrawn.length === 0) return 'stable';
+    if (!this.isInForce) return 'stable';
     const all = this.#releasesOf(member).map(({ id, name }) => standingIn(record, { id: shownReleaseId(id), name }));
     return (['withdrawn', 'held'] as const).find((each) => all.includes(each)) ?? 'stable';
   }

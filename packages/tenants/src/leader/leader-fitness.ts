@@ -82,7 +82,15 @@ export class LeaderFitness {
     for (const replica of replicas.all()) {
       const older = this.#databases.flatMap(({ deploys }) => deploys.olderMembersFor(replica.group));
       replica.unfitLeaders = [...older, ...this.#decliners(replica.group)];
+      replica.barredLeaders = this.#barredFrom(replica.group);
     }
+  }
+
+  /** Of a release that only adds a database, this member knows nothing but that its members decline. */
+  #barredFrom(group: number): number[] {
+    if (!this.#rollout.isInForce) return [];
+    const [others, decliners] = [peersOf(this.#member.node)?.all() ?? [], this.#decliners(group)];
+    return others.flatMap(({ id }) => (decliners.includes(id) || !this.#rollout.mayRun(group, id) ? [id] : []));
   }
 
   #decliners(group: number): number[] {

@@ -83,6 +83,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     return this.replica?.hasLongRun === true;
   }
 
+  get barredLeaders(): readonly number[] {
+    return this.replica?.barredLeaders ?? [];
+  }
+
   get unfitLeaders(): readonly number[] {
     return this.replica?.unfitLeaders ?? [];
   }

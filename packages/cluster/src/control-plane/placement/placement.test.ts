@@ -192,6 +192,8 @@ describe('promotion of a learner that has caught up', () => {
     [undefined, undefined],
     [{ hasLongWork: false, unfitLeaders: [] }, 'later'],
     [{ hasLongWork: true, unfitLeaders: [] }, simple(4)],
+    [{ hasLongWork: false, unfitLeaders: [2, 3], barredLeaders: [2, 3] }, simple(4)],
+    [{ hasLongWork: false, unfitLeaders: [2, 3, 4], barredLeaders: [2, 3, 4] }, 'later'],
     [{ hasLongWork: false, unfitLeaders: [2] }, simple(4)],
   ] as const)('a leader that is to leave, with the wishes %j, first gives the learner a vote', ([wishes, change]) => {
     const state = stateOf({}, { 1: { voters: [2, 3, 4] } });

@@ -23,7 +23,7 @@ type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' 
   readonly wishesOf: (group: number) => LeaderWishes | undefined;
 };
 
-type LeaderWishes = Pick<RunningAhead, 'hasLongWork' | 'unfitLeaders'>;
+type LeaderWishes = Pick<RunningAhead, 'hasLongWork' | 'unfitLeaders' | 'barredLeaders'>;
 
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.
@@ -35,6 +35,7 @@ type LeaderWishes = Pick<RunningAhead, 'hasLongWork' | 'unfitLeaders'>;
  * - A voter leaves group 0 only after all data groups.
  * - A leader hands over before it leaves. If it is the only voter, or may refuse to hand over yet, the learner is
  *   first promoted beside it.
+ * - The last voter that may run the group stays, while an operator holds or withdraws the release of the others.
  * - Nothing changes unless a quorum of the new voters is active.
  */
 export class PromotionPolicy implements LearnerPromotion {
@@ -106,9 +107,12 @@ export function promotionOf(
   const leaving = conf.voters.filter((voter) => !target.voters.includes(voter));
   if (leaving.length === 0) return growth(state, led, learner);
   const added = [...conf.voters, learner];
+  const isBarred = (node: number): boolean => led.wishes?.barredLeaders?.includes(node) === true;
   const isOnlyVoterLeaving = conf.voters.length === 1 && leaving.includes(leader) && mayLeave(state, group, leader);
   if (isOnlyVoterLeaving) return isMajority(added, isActive) ? promote(learner) : 'later';
-  const mayGo = leaving.filter((voter) => voter !== leader && mayLeave(state, group, voter));
+  const isNeeded = (out: number): boolean => !isBarred(out) && added.every((voter) => voter === out || isBarred(voter));
+  if (leaving.every(isNeeded)) return 'later';
+  const mayGo = leaving.filter((voter) => voter !== leader && mayLeave(state, group, voter) && !isNeeded(voter));
   if (mayGo.length === 0)
     return leaving.length === 1 && mayLeave(state, group, leader) && leaving.includes(leader)
       ? besideLeader(led, learner)

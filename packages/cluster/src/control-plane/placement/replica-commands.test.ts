@@ -4,6 +4,7 @@ import { transferTo } from './replica-commands.js';
 
 test('a transfer that a third node wins is not reported as done', async () => {
   const groups = {
+    set: new Map(),
     transferLeadership: async () => undefined,
     status: () => ({ leader: 3 }),
   } as unknown as HostedGroups;
@@ -30,3 +31,8 @@ test.each([{ hasLongWork: true }, { unfitLeaders: [2] }])(
     await expect(transferTo(groups, { group: 1, to: 2 }, {})).resolves.toBeUndefined();
   },
 );
+
+test('no transfer goes to a node that is barred from the group', async () => {
+  const set = new Map([[1, { machine: { runningAhead: { barredLeaders: [2] } } }]]);
+  await expect(transferTo({ set } as never, { group: 1, to: 2 }, {})).rejects.toMatchObject({ code: 'NotReady' });
+});

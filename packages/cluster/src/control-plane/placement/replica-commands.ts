@@ -28,9 +28,11 @@ export async function transferTo(
   { group, to, isOptional }: TransferCommand,
   wait: WaitOptions,
 ): Promise<void> {
-  const wishes = isOptional === true ? groups.set.get(group)?.machine.runningAhead : undefined;
+  const all = groups.set.get(group)?.machine.runningAhead;
+  const wishes = isOptional === true ? all : undefined;
   if (wishes?.hasLongWork === true) throw notReady(`the leader of group ${group} would lose long work`);
-  if (wishes?.unfitLeaders.includes(to) === true) throw notReady(`node ${to} declines to lead group ${group}`);
+  if (wishes?.unfitLeaders.includes(to) === true || all?.barredLeaders?.includes(to) === true)
+    throw notReady(`node ${to} declines to lead group ${group}`);
   await groups.transferLeadership(group, to, wait);
   const { leader } = groups.status(group);
   if (leader === undefined || leader === to) return;

@@ -8,11 +8,13 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 const times = (count: number, text: (at: number) => string) => Array.from({ length: count }, (_, at) => text(at));
 /** On Deno, a query would be compiled in two forms. */
 const withList = (length: number): string => `DELETE FROM t WHERE id IN (${times(length, () => '?').join()})`;
-/** Each of these counts as about 1.3 MB. */
+/** Deno has a larger allowance. */
+const scaled = (count: number): number => Math.floor(count * ('deno' in process.versions ? 1.7 : 1));
+/** On Node, each of these counts as about 1.3 MB. */
 const LOADS = {
-  statements: times(600, (at) => `DELETE FROM t WHERE id = ${at}`),
-  lists: times(15, (at) => withList(500 + at)),
-  schema: times(64, (table) => `CREATE TABLE t${table} (${times(200, (at) => `column_${at} INTEGER`).join()})`),
+  statements: times(scaled(600), (at) => `DELETE FROM t WHERE id = ${at}`),
+  lists: times(scaled(15), (at) => withList(500 + at)),
+  schema: times(scaled(64), (table) => `CREATE TABLE t${table} (${times(200, (at) => `column_${at} INTEGER`).join()})`),
 };
 
 /** Its tenants get connections of their own, and 2.4 MiB more for their schemas and statements. */

@@ -8,3 +8,4 @@ export { type OwnFolder, readRecord } from './schedule/backup-record.js';
 export type { BackupSettings, BackupsReport } from './schedule/backup-settings.js';
 export { retentionOf } from './schedule/retention.js';
 export { OUTPUT_LIMITS } from './writer/run-output.js';
+export { backupNow, WITHOUT_BACKUPS } from './schedule/backup-now.js';

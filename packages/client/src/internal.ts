@@ -19,7 +19,7 @@ export { rangeOf } from './data/key-selector.js';
 export { textField } from './data/key-value-pair.js';
 export { LockKeys } from './lock/lock-keys.js';
 export { readLockNames } from './lock/queue-readers.js';
-export { linkedAbort, pause } from './request/long-calls.js';
+export { linkedAbort, untilAborted, pause } from './request/long-calls.js';
 export type { SharedSession } from './request/pending-request.js';
 export type { ClientParts } from './core/client-services.js';
 export type { ClusterView } from './cluster-view/cluster-view.js';

@@ -84,6 +84,7 @@ export type {
   MigrationReport,
   RebalanceReport,
   ErasureReport,
+  TakenPoint,
   RepairReport,
   SortOrder,
   SortTarget,

@@ -276,3 +276,35 @@ test('a writer that has kept the old key gives way to the members with the new o
   await nextRun();
   await restore({ from: at('backups'), folder: at('3'), encryptionKey });
 });
+
+test('any member takes a point on request, which has the earlier writes and is selected by its time', async () => {
+  const { start, at } = await scene(3);
+  const rarely = { everyMs: 3_600_000 };
+  const members = await Promise.all([start(0, { backups: undefined }), start(1, {}, rarely), start(2, {}, rarely)]);
+  const points = [];
+  for (const [place, { member, tenants }] of members.entries()) {
+    await tenants.of('a').add(`${place}`);
+    const [client, askedAt] = [await member.client(), Date.now()];
+    const point = await client.admin.backupNow();
+    expect(point).toMatchObject({ to: at('backups'), cluster: client.clusterId, isComplete: true });
+    expect(point.timeMs).toBeGreaterThanOrEqual(askedAt);
+    points.push(point);
+  }
+  const [{ tenants }] = members;
+  await tenants.copyFrom(at('backups'), { key: 'a', at: points[1]!.time });
+  expect(await tenants.of('a').texts()).toEqual(['0', '1']);
+});
+
+test('a request for a point tells missing backups from a store that fails, and does not wait for the next retry', async () => {
+  const { start, at } = await scene(1);
+  writeFileSync(at('blocked'), '');
+  const { member } = await start(0, {}, { to: at('blocked/backups'), everyMs: 3_600_000 });
+  const { admin } = await member.client();
+  const refusal = { code: 'StorageFailed', message: expect.stringContaining(at('blocked')) };
+  for (let times = 0; times < 8; times++) await expect(admin.backupNow()).rejects.toMatchObject(refusal);
+  rmSync(at('blocked'));
+  expect(await admin.backupNow()).toMatchObject({ isComplete: true });
+  await member.stop();
+  const without = await start(0, { backups: undefined });
+  await expect((await without.member.client()).admin.backupNow()).rejects.toMatchObject({ code: 'InvalidConfig' });
+});

@@ -5,3 +5,4 @@ export { type BackupContent, inspectBackup } from './backup/inspect-backup.js';
 export { type GroupParts, restoredGroups, restoredLevel } from './backup/restored-groups.js';
 export { type PairCount, restoredMemory, RestoredState } from './backup/restored-state.js';
 export { quotaBounds } from './quota/quota-bounds.js';
+export type { HostBackups } from './backup/host-backups.js';

@@ -21,6 +21,7 @@ import type {
   ErasureReport,
   MemberReport,
   MigrationReport,
+  PointAnswer,
   RebalanceReport,
   RepairReport,
   SplitReport,
@@ -291,6 +292,24 @@ export class AdminOperations {
     role: 'read-only',
     effect: 'idempotent',
     decidedBy: group0,
+  };
+
+  /** Has the writer of automatic backups take a point. Answered when that is stored. Since 0.11.0, like the next. */
+  readonly backupNow: Operation<object, PointAnswer> = {
+    action: 'taking a point of the backups',
+    role: 'read-only',
+    effect: 'idempotent',
+    result: {},
+    isSlow: true,
+  };
+
+  /** Has the asked member take a point. It refuses with NotReady if it does not become the writer at once. */
+  readonly backupWrite: Operation<object, PointAnswer> = {
+    action: 'writing a point of the backups',
+    role: 'read-only',
+    effect: 'idempotent',
+    result: {},
+    isSlow: true,
   };
 
   /** Transfers a group's leadership to one of its voters. Answered when that one leads. */

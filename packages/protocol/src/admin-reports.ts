@@ -94,6 +94,25 @@ export interface ErasureReport {
   readonly leavesBackupsBy?: string;
 }
 
+/** A point of automatic backups that was taken on request. */
+export interface TakenPoint {
+  /** The folder, or the URL of the bucket. It has no secrets. */
+  readonly to: string;
+  /** The id of the cluster, as `--cluster` and the option `cluster` take it. */
+  readonly cluster: string;
+  /** ISO 8601. As the value of `--at`, it selects exactly this point. */
+  readonly time: string;
+  /** The same time in ms since 1970. */
+  readonly timeMs: number;
+  /** False if the point lacks a tenant of which no member had a good copy. */
+  readonly isComplete: boolean;
+}
+
+/** A failure travels as a result, since a client would take an error of the store for one of the server, and retry. */
+export type PointAnswer =
+  | { readonly point: TakenPoint }
+  | { readonly failure: 'no-backups' | 'store' | 'cluster' | 'old-writer'; readonly reason: string };
+
 /** The result or the plan of a repair. Both lists are empty if every group has a majority. */
 export interface RepairReport {
   /** The nodes that it takes out of the cluster for good. */

@@ -8,6 +8,7 @@ export type {
   RepairReport,
   SplitReport,
   StoreReport,
+  TakenPoint,
   VshardReport,
 } from './admin-reports.js';
 export { decodeAnswer } from './answer-codec.js';

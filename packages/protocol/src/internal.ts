@@ -1,6 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { FeatureLevel } from '@flotilla/wire/internal';
 export { checkShape } from './admin-fields.js';
+export type { PointAnswer } from './admin-reports.js';
 export {
   adminRequestOf,
   type AnyOperation,

@@ -27,6 +27,7 @@ import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 import { backupListCommand } from './backup-list.js';
+import { backupNowCommand } from './backup-now.js';
 
 interface BackupOptions extends ConnectionOptions {
   readonly overwrite?: boolean;
@@ -49,6 +50,7 @@ export function backupCommand(): Command {
         .default('linearizable'),
     )
     .action(backup)
+    .addCommand(backupNowCommand())
     .addCommand(backupListCommand())
     .addCommand(inspectCommand());
 }

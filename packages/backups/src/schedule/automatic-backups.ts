@@ -1,13 +1,17 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { linkedAbort, pause } from '@flotilla/client/internal';
 import { hasLevel, statusesOf } from '@flotilla/client/internal/backup';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { FeatureLevel, type PointAnswer } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { OwnPages } from '@flotilla/tenants/internal';
+import { listPoints } from '../reader/list-points.js';
 import { type BackupRecord, HeldRecord, lockForWriting, readRecord } from './backup-record.js';
 import { BackupRuns } from './backup-runs.js';
 import { type BackupSettings, type BackupsReport, keyIdOf, type LogBackups } from './backup-settings.js';
+import { PointRequests } from './point-requests.js';
+import { WatchedStore } from './watched-store.js';
 
 /** How long one step may take, such as finding the moment or reading pages (ms). */
 const STEP_TIMEOUT_MS = 60_000;
@@ -17,6 +21,9 @@ const RETRY_MS = { first: 5_000, max: 5 * 60_000 };
 const WATCH_MS = 30_000;
 /** A new cluster reaches its level within this time. Only a longer wait is a failure (ms). */
 const LEVEL_WAIT_MS = 45_000;
+/** A member that is asked for a point refuses if it is not the writer after so long (ms). */
+const LOCK_WAIT_MS = 1_000;
+const BELOW_LEVEL = `automatic backups need cluster level ${FeatureLevel.incrementalBackups}. Finish the upgrade`;
 
 interface Member {
   readonly client: FlotillaClient;
@@ -39,22 +46,42 @@ export interface BackupHost {
 export class AutomaticBackups {
   readonly #settings: BackupSettings;
   readonly #host: BackupHost;
+  readonly #store: WatchedStore;
+  readonly #requests = new PointRequests();
   #watched: BackupRecord | undefined;
   #held: HeldRecord | undefined;
   /** `after` is the last point at that time. A later point makes the failure a thing of the past. */
   #failure: { readonly reason: string; readonly after: string | undefined } | undefined;
   #failuresInRow = 0;
+  #isBelowLevel = false;
   #levelDueAt: number | undefined;
   #unreadable: string | undefined;
 
   constructor(settings: BackupSettings, host: BackupHost) {
-    this.#settings = settings;
+    this.#store = new WatchedStore(settings.place.store, host.runtime, (reason) =>
+      this.#requests.answerAll(storeFailure(reason)),
+    );
+    this.#settings = { ...settings, place: { ...settings.place, store: this.#store } };
     this.#host = host;
   }
 
   /** Resolves after the abort. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepWriting(signal), this.#keepWatching(signal)]);
+  }
+
+  /** Begins a run, and resolves with its outcome. @throws {FlotillaError} NotReady if this member is not the writer */
+  async takePoint(signal: AbortSignal): Promise<PointAnswer> {
+    const { stall } = this.#store;
+    if (stall !== undefined) return storeFailure(stall);
+    const end = linkedAbort(signal);
+    const answer = this.#requests.add(end.signal);
+    void (async () => {
+      do await pause(this.#host.runtime, LOCK_WAIT_MS, end.signal);
+      while (this.#held !== undefined && !end.signal.aborted);
+      end.abort(notReady(this.#isBelowLevel ? BELOW_LEVEL : 'the member has not got the lock of the backups'));
+    })();
+    return await answer.finally(() => end.abort());
   }
 
   report(): BackupsReport {
@@ -87,25 +114,56 @@ export class AutomaticBackups {
       try {
         const member = await this.#host.member(signal);
         if (await this.#hasLevel(member.client, signal)) await this.#writeUnderLock(member, signal);
+        // A waiting request ends the next pause at once.
+        else if (this.#requests.arrival.aborted) await pause(runtime, LOCK_WAIT_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
         this.#failure = { reason: toFlotillaError(error).message, after: this.#record?.lastPoint?.path };
         this.#failuresInRow++;
         log('warn', 'backup.failed', { error });
+        this.#requests.answerAll(this.#failureOf(error));
       }
       const backoffMs = RETRY_MS.first * 2 ** Math.max(0, this.#failuresInRow - 1);
-      await pause(runtime, Math.min(backoffMs, RETRY_MS.max, this.#settings.everyMs), signal);
+      await this.#rest(Math.min(backoffMs, RETRY_MS.max, this.#settings.everyMs), signal);
     }
+  }
+
+  /** A request for a point ends the pause. */
+  async #rest(ms: number, signal: AbortSignal): Promise<void> {
+    const end = linkedAbort(signal, this.#requests.arrival);
+    await pause(this.#host.runtime, ms, end.signal);
+    end.abort();
+  }
+
+  #failureOf(error: unknown): PointAnswer {
+    const message = reasonOf(toFlotillaError(error));
+    const isOfStore =
+      this.#store.hasThrown(error) ||
+      isFlotillaError(error, 'InvalidConfig') ||
+      isFlotillaError(error, 'StorageCorrupt');
+    return isOfStore ? storeFailure(message) : { failure: 'cluster', reason: `no point was taken: ${message}` };
+  }
+
+  /** The time is that of the listing, which differs from the recorded one after a clock was set back. */
+  async #answerRequests({ folder, lastPoint }: BackupRecord, signal: AbortSignal): Promise<void> {
+    if (!this.#requests.isServing) return;
+    const { place } = this.#settings;
+    const points = await listPoints(place, { cluster: folder, nowMs: this.#host.runtime.wallClock(), signal });
+    const listed = points.find(({ path }) => path === lastPoint?.path);
+    if (listed === undefined) return this.#requests.answerServed(storeFailure(`${place.store.name} does not list it`));
+    const { cluster, timeMs, isComplete } = listed;
+    const point = { to: place.store.name, cluster, time: new Date(timeMs).toISOString(), timeMs, isComplete };
+    this.#requests.answerServed({ point });
   }
 
   /** @throws {FlotillaError} NotReady if it has waited for long */
   async #hasLevel(client: FlotillaClient, signal: AbortSignal): Promise<boolean> {
     const { runtime } = this.#host;
-    const level = FeatureLevel.incrementalBackups;
     const answers = await statusesOf({ client, runtime, signal, timeoutMs: STEP_TIMEOUT_MS });
-    if (answers.some((answer) => hasLevel(answer, level))) return true;
+    this.#isBelowLevel = !answers.some((answer) => hasLevel(answer, FeatureLevel.incrementalBackups));
+    if (!this.#isBelowLevel) return true;
     if (runtime.now() < (this.#levelDueAt ??= runtime.now() + LEVEL_WAIT_MS)) return false;
-    throw notReady(`automatic backups need cluster level ${level}. Finish the upgrade`);
+    throw notReady(BELOW_LEVEL);
   }
 
   /** A failed run gives up the lock, since another member may reach the store. Resolves if the lock is lost. */
@@ -118,19 +176,20 @@ export class AutomaticBackups {
     try {
       const record = (this.#held = new HeldRecord(await readRecord(client, signal), { client, lock, runtime, signal }));
       const parts = { ...this.#host, client, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId };
-      const runs = new BackupRuns(parts);
+      const runs = new BackupRuns({ ...parts, onPoint: () => this.#answerRequests(record.current, signal) });
       const { lastPoint } = record.current;
       // A new store gets its first point at once.
       const isInStore = lastPoint !== undefined && (await this.#whyUnreadable(lastPoint.path, signal)) === undefined;
       const dueMs = isInStore ? lastPoint.timeMs + everyMs : 0;
-      await pause(runtime, Math.max(0, Math.min(dueMs - runtime.wallClock(), everyMs)), signal);
+      await this.#rest(Math.max(0, Math.min(dueMs - runtime.wallClock(), everyMs)), signal);
       while (!signal.aborted) {
         const startedAt = runtime.now();
+        this.#requests.beginRun();
         const wasFull = await runs.run();
         [this.#failure, this.#failuresInRow] = [undefined, 0];
         const tookMs = runtime.now() - startedAt;
         // Runs that take long must leave the members at least half of the time.
-        await pause(runtime, Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), signal);
+        await this.#rest(Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), signal);
       }
     } catch (error) {
       if (!signal.aborted) throw error;
@@ -164,6 +223,10 @@ export class AutomaticBackups {
       (error: unknown) => toFlotillaError(error).message,
     );
   }
+}
+
+function storeFailure(cause: string): PointAnswer {
+  return { failure: 'store', reason: `the point was not stored: ${cause}` };
 }
 
 function lackText(record: BackupRecord | undefined): string | undefined {

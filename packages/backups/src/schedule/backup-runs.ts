@@ -21,6 +21,8 @@ export interface RunParts extends Omit<PointContext, 'timeMs'> {
   readonly record: HeldRecord;
   readonly nodeId: number;
   readonly log: LogBackups;
+  /** Called when the record has the new point, before pruning. */
+  readonly onPoint: () => Promise<void>;
 }
 
 /** Makes the runs of a member while it holds the lock. After a failure it must not be used again. */
@@ -47,6 +49,7 @@ export class BackupRuns {
       if (!isSilence(error)) await this.#prune().catch(() => undefined);
       throw error;
     });
+    await this.#parts.onPoint();
     await this.#prune();
     return wasFull;
   }

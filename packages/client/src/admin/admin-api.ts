@@ -9,6 +9,7 @@ import type {
   RepairReport,
   SplitReport,
   StoreReport,
+  TakenPoint,
   TokensReport,
   VshardReport,
 } from '@flotilla/protocol';
@@ -136,6 +137,14 @@ export interface AdminClient {
    * of every replica, except those that it names. It compacts the whole history, and each replica writes a snapshot.
    */
   erase(options?: CallOptions): Promise<ErasureReport>;
+  /**
+   * Takes a point of the automatic backups now, and resolves when it is stored. The point has every write that was
+   * acknowledged before the call. The default timeout is 10 minutes.
+   *
+   * @throws {FlotillaError} InvalidConfig if the cluster has no automatic backups; StorageFailed if the folder or the
+   * bucket does not take the point; NotReady if the cluster cannot give one; IncompatibleVersion if the writer runs 0.10
+   */
+  backupNow(options?: CallOptions): Promise<TakenPoint>;
   /** Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on. */
   pauseMoves(options?: CallOptions): Promise<void>;
   /** Ends the pause of moves, if there is one. */

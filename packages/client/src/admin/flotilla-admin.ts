@@ -1,8 +1,11 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
+  incompatibleVersion,
   invalidArgument,
+  invalidConfig,
   keepFromProxies,
   LIST,
+  notReady,
   record,
   timedOut,
   toFlotillaError,
@@ -16,6 +19,7 @@ import type {
   RepairReport,
   SplitReport,
   StoreReport,
+  TakenPoint,
   VshardReport,
 } from '@flotilla/protocol';
 import type { PeerReport } from '@flotilla/wire';
@@ -161,6 +165,20 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   erase(options?: CallOptions): Promise<ErasureReport> {
     return this.#caller.call('erase', {}, options);
+  }
+
+  async backupNow(options?: CallOptions): Promise<TakenPoint> {
+    const answer = await this.#caller.call('backupNow', {}, options);
+    if ('point' in answer) return answer.point;
+    const { failure, reason } = answer;
+    if (failure === 'no-backups') throw invalidConfig('backups', reason, { message: reason });
+    if (failure === 'old-writer') throw incompatibleVersion('backupNow', 'an earlier release', reason);
+    if (failure === 'cluster') throw notReady(reason);
+    throw new FlotillaError('StorageFailed', {
+      message: reason,
+      details: { operation: 'backup' },
+      outcome: 'definite',
+    });
   }
 
   pauseMoves(options?: CallOptions): Promise<void> {

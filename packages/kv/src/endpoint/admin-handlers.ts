@@ -15,6 +15,7 @@ import {
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
+import type { HostBackups } from '../backup/host-backups.js';
 import type { MomentCoordinator } from '../backup/moment-coordinator.js';
 import type { Erasure } from '../erasure/erasure.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
@@ -37,6 +38,7 @@ export interface AdminServices {
   readonly groups: KvGroups;
   readonly watches: Watches;
   readonly moments: MomentCoordinator;
+  readonly backups: HostBackups;
   readonly erasure: Erasure;
   readonly runtime: Runtime;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id. */
@@ -80,6 +82,8 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
     if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
     reportEvent(node, { name: 'backup.completed' });
   },
+  backupNow: ({ backups }, { signal }) => backups.now(signal),
+  backupWrite: ({ backups }, { signal }) => backups.write(signal),
   erase: async ({ adminOnly, erasure, hostStatus, runtime }, { signal }) => {
     if (adminOnly === true) throw noKeys();
     const report = await erasure.eraseEverywhere(signal);

@@ -9,6 +9,7 @@ import type { Connection } from '@flotilla/transport';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { mayReadMap } from '../access/connection-gate.js';
 import { type AccessSources, EndpointAccess } from '../access/endpoint-access.js';
+import { type HostBackups, NO_BACKUPS } from '../backup/host-backups.js';
 import { MomentCoordinator } from '../backup/moment-coordinator.js';
 import { MomentParticipant } from '../backup/moment-participant.js';
 import { MomentPins } from '../backup/moment-pins.js';
@@ -165,6 +166,8 @@ export class KvEndpoint implements AsyncDisposable {
       erasure: this.#erasure,
       moments: new MomentCoordinator(context, this.#participant),
       hostStatus: options.hostStatus ?? (() => ({})),
+      // The published options leave it out.
+      backups: (options as { readonly hostBackups?: HostBackups }).hostBackups ?? NO_BACKUPS,
     };
     this.#services = {
       ...context,

@@ -1,12 +1,16 @@
 import {
   AutomaticBackups,
+  backupNow,
   type BackupPlace,
   type BackupSettings,
   type BackupsReport,
+  WITHOUT_BACKUPS,
 } from '@flotilla/backups/internal';
 import { pause } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Gateway } from '@flotilla/gateway';
+import type { HostBackups } from '@flotilla/kv/internal/backup';
+import type { Runtime } from '@flotilla/runtime';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { MemberFiles } from '../tenants/member-files.js';
@@ -19,6 +23,7 @@ const RELEASE_WAIT_MS = 1_000;
 export interface MemberBackups extends AsyncDisposable {
   readonly place: BackupPlace;
   report(): BackupsReport;
+  readonly takePoint: HostBackups['write'];
 }
 
 /** Does not wait for the store, or for the cluster. */
@@ -42,10 +47,22 @@ export function startBackups(
   return {
     place: settings.place,
     report: () => backups.report(),
+    takePoint: (signal) => backups.takePoint(signal),
     async [Symbol.asyncDispose]() {
       if (stop.signal.aborted) return;
       stop.abort();
       await pause(runtime, RELEASE_WAIT_MS, ended.signal);
     },
+  };
+}
+
+/** The admin operations of a server, which also has them without the option. */
+export function hostBackupsOf(
+  parts: () => { readonly gateway: Gateway; readonly backups: MemberBackups | undefined },
+  runtime: Runtime,
+): HostBackups {
+  return {
+    now: async (signal) => await backupNow(await parts().gateway.client({ signal }), runtime, signal),
+    write: async (signal) => (await parts().backups?.takePoint(signal)) ?? WITHOUT_BACKUPS,
   };
 }

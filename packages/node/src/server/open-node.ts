@@ -10,7 +10,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
-import { type MemberBackups, startBackups } from '../backups/member-backups.js';
+import { hostBackupsOf, type MemberBackups, startBackups } from '../backups/member-backups.js';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
@@ -145,8 +145,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     memory: memoryStatus(groups),
     ...(backups && { backups: backups.report() }),
   });
-  // The published options of a node leave it out.
-  const forFiles = { programNeeds: files };
+  // The published options of a node leave these out.
+  const unpublished = { programNeeds: files, hostBackups: hostBackupsOf(() => ({ gateway, backups }), runtime) };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint } = stack.use(
     await startKvNode({
@@ -154,7 +154,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       transports,
       ...pinOption(config, identity),
       storage: withKnownSizes(storage, files),
-      ...forFiles,
+      ...unpublished,
       runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
@@ -177,7 +177,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       throw certifiedIdError(error, config.node, identity);
     }),
   );
-  const gateway = stack.use(
+  const gateway: Gateway = stack.use(
     startGateway({
       node,
       endpoint,

@@ -1,0 +1,14 @@
+import type { PointAnswer } from '@flotilla/protocol/internal';
+
+/** The admin operations on automatic backups, which the host of an endpoint runs. */
+export interface HostBackups {
+  /** Finds the member that writes, and has it take a point. */
+  now(signal: AbortSignal): Promise<PointAnswer>;
+  /** Takes a point on this member. */
+  write(signal: AbortSignal): Promise<PointAnswer>;
+}
+
+const NONE: PointAnswer = { failure: 'no-backups', reason: 'this server cannot have automatic backups' };
+
+/** For a host that knows nothing of automatic backups. */
+export const NO_BACKUPS: HostBackups = { now: async () => NONE, write: async () => NONE };

@@ -25,7 +25,8 @@ export const LONG_POLL_MS = 15_000;
 /** Leaders before release 0.8 ignore it. */
 export const TAKES_DELTAS = ' d';
 
-const ARGUMENT_BYTES_MAX = VALUE_BYTES_MAX - 4_096;
+/** The arguments of one call. */
+export const ARGUMENT_BYTES_MAX: number = VALUE_BYTES_MAX - 4_096;
 
 /** The first byte of an outcome is below it. */
 const FIRST_REPLY_TAG = 16;

@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export {
+  ARGUMENT_BYTES_MAX,
   callOf,
   decodeReply,
   encodeReply,

@@ -24,8 +24,8 @@ export interface CommandContext extends QueryContext {
   /** The instance whose message runs this command; otherwise undefined. */
   readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
   /**
-   * True in a `done` that gets undefined in place of its effect's result, because that was above 128 KiB or could not
-   * be read. The effect has done its work.
+   * True in a `done` that runs without its effect's result, which was too large or could not be stored. A `done` that
+   * reads its result runs so only if it mentions this field, and the effect has no `failed`.
    */
   readonly resultLost?: boolean;
   /** A number from 0 to below 1. Not for secrets. */

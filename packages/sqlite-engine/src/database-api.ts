@@ -91,7 +91,10 @@ export interface Database<Code = unknown, Receivers = unknown> {
   readonly now: number;
   /** The tenant or instance whose message runs this command; otherwise undefined. */
   readonly sender?: CommandContext['sender'];
-  /** True in a `done` that gets undefined, since its effect's result was above 128 KiB or could not be read. */
+  /**
+   * True in a `done` that runs without its effect's result, which was too large or could not be stored. A `done` that
+   * reads its result runs so only if it mentions this field, and the effect has no `failed`.
+   */
   readonly resultLost?: boolean;
   /**
    * Sets a timer, which runs a command of this tenant once, and not before a time: a Date, ms since 1970, or 0 for at

@@ -285,27 +285,6 @@ test('the calls of an effect name the version that ordered it', () => {
   );
 });
 
-test('done can tell a lost result from undefined', () => {
-  const { attempts, options } = held();
-  return withCluster(
-    chat,
-    async ({ cluster, wait }) => {
-      for (const result of [undefined, 'x'.repeat(140_000)]) {
-        await cluster.of('a').ask();
-        await wait(50);
-        attempts.at(-1)!.resolve(result);
-        await cluster.idle();
-      }
-      expect(await cluster.of('a').heard()).toEqual([
-        [undefined, '', false],
-        [undefined, '', true],
-      ]);
-      expect(vi.mocked(console.error).mock.calls.filter(([text]) => `${text}`.includes('is lost'))).toHaveLength(1);
-    },
-    { ...options, nodes: 1 },
-  );
-});
-
 test('below cluster level 8 a call of an effect is refused, and fails its attempt', () => {
   const { attempts, options } = held();
   return withCluster(

@@ -142,7 +142,7 @@ test('an effect is tried with growing pauses up to its limit, which a restart do
   );
 });
 
-test('a timeout and a final error fail, a result that cannot be stored does not, and a failure that no command hears is shown', async () => {
+test('a timeout, a final error and a result that cannot be stored fail, and a failure that no command hears is shown', async () => {
   const { attempts, effects } = heldCharges();
   using printed = vi.spyOn(console, 'error').mockReturnValue();
   await withCluster(
@@ -157,7 +157,7 @@ test('a timeout and a final error fail, a result that cannot be stored does not,
       expect(attempts[0]!.signal.aborted).toBe(true);
       expect(await one.heard()).toMatchObject([
         [{ message: 'stolen card' }, 2],
-        [undefined, 3, undefined],
+        [{ name: 'ResultLostError', code: 'InvalidArgument' }, 3],
         [{ name: 'TimeoutError', outcome: 'unknown' }, 1],
       ]);
       attempts[3]!.reject({ retry: false });

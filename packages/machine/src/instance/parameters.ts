@@ -19,14 +19,24 @@ export function parametersInText(text: string): number {
   return parameterListOf(text, tokensOf(text))?.length ?? Infinity;
 }
 
-/** Only a plain name can be unread: a default may have side effects, and a pattern may throw. */
 export function countsInText(text: string): ParameterCounts {
   const tokens = tokensOf(text);
   const list = parameterListOf(text, tokens);
   if (list === undefined) return { declared: Infinity, read: Infinity };
-  const isRead = ([name, ...others]: readonly Token[]): boolean =>
-    name === undefined || others.length > 0 || mayRead(text, tokens, name);
-  return { declared: list.length, read: list.findLastIndex(isRead) + 1 };
+  return { declared: list.length, read: list.findLastIndex((parameter) => isRead(text, tokens, parameter)) + 1 };
+}
+
+/** Whether a function may read the argument at a position, which counts from 0. */
+export function readsArgument(text: string, position: number): boolean {
+  const tokens = tokensOf(text);
+  const list = parameterListOf(text, tokens);
+  const parameter = list?.[position];
+  return list === undefined || (parameter !== undefined && isRead(text, tokens, parameter));
+}
+
+/** Only a plain name can be unread: a default may have side effects, and a pattern may throw. */
+function isRead(text: string, tokens: readonly Token[], [name, ...others]: readonly Token[]): boolean {
+  return name === undefined || others.length > 0 || mayRead(text, tokens, name);
 }
 
 function tokensOf(text: string): readonly Token[] {

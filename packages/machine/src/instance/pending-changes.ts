@@ -1,5 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { checkSize } from '@flotilla/errors/internal';
+import { VALUE_BYTES_MAX } from '@flotilla/protocol';
 import type { Call } from '@flotilla/protocol/internal';
 import {
   applyPatch,
@@ -144,9 +145,9 @@ export class PendingChanges {
     this.puts.push({ suffix, value });
   }
 
-  /** Sets a timer that no command has asked for, as `TimerChanges.set` does. */
+  /** Sets a timer that no command has asked for, as `TimerChanges.set` does. It may fill a whole value. */
   setTimer(atMs: number, call: Call, notes: TimerNotes): string {
-    const changes = new TimerChanges(this.timers);
+    const changes = new TimerChanges(this.timers, VALUE_BYTES_MAX);
     const id = changes.set(atMs, call, notes);
     this.#changeTimers(changes);
     return id;

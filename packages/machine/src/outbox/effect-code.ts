@@ -1,9 +1,10 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { reportEvent } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
-import { onAbort, withDeadline } from '@flotilla/runtime';
+import { delay, onAbort, withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
@@ -17,9 +18,10 @@ import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
-import { storedResultOf } from './effect-result.js';
+import { needsResult, resultError, type StoredResult, storedResultOf, tooLarge } from './effect-result.js';
 import { effectAmong } from './effect-version.js';
 import type { FailurePrinter } from './failure-printer.js';
+import type { OutboxLevel } from './outbox-level.js';
 import { type Methods, OwnInstance, type OwnInstanceParts } from './own-instance.js';
 import type { StoredItem } from './proposed-outbox.js';
 
@@ -29,12 +31,18 @@ const PAUSES: Backoff = { firstMs: 1_000, maxMs: 60_000 };
 const PAUSES_FOR_TENANT: Backoff = { firstMs: 1_000, maxMs: 600_000 };
 /** The longest pause that an error can name (ms). */
 const RETRY_AFTER_MS_MAX = 86_400_000;
+/** The arguments of a `done` for which a leader of release 0.10 can set a timer. */
+const BELOW_LEVEL_11_BYTES_MAX = 500 * 1_024;
+/** How long a larger result waits for a cluster level that no known member holds back. */
+const LEVEL_WAIT = { tries: 20, pauseMs: 250 };
+const NO_RESULT: StoredResult = { isLost: false, result: undefined, bytes: 0, isCopy: false };
 
 export type Effect = (this: EffectContext & { readonly instance: Methods }, ...args: readonly unknown[]) => unknown;
 
 interface CodeParts extends OwnInstanceParts {
   readonly node: ClusterNode;
   readonly machines: MachinesByName;
+  readonly level: OutboxLevel;
   readonly meter: RunMeter;
   readonly tracing: Tracing;
   readonly inOwnContext: InOwnContext;
@@ -77,7 +85,7 @@ export class EffectCode {
     { suffix, item }: StoredItem,
     signal: AbortSignal,
   ): Promise<AttemptEnd> {
-    const { runtime, machines, meter, tracing, inOwnContext } = this.#parts;
+    const { node, runtime, machines, meter, tracing, inOwnContext } = this.#parts;
     const { id, args = [], timeoutMs = 0, version, runner = '' } = item;
     const attempt = attemptOf(item);
     const ended = new AbortController();
@@ -115,9 +123,17 @@ export class EffectCode {
     const expired = (): Error =>
       Object.assign(new Error(`the effect took more than ${timeoutMs} ms`), { name: 'TimeoutError' });
     const begun = runtime.now();
-    let returned: unknown;
+    let stored = NO_RESULT;
     try {
-      returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
+      const returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
+      if (item.done !== undefined) stored = storedResultOf(returned, args, node.mayUse(FeatureLevel.streamedText));
+      if (!stored.isLost && stored.bytes > BELOW_LEVEL_11_BYTES_MAX && !(await this.#takesLargeResults(signal)))
+        stored = tooLarge(
+          stored.bytes,
+          BELOW_LEVEL_11_BYTES_MAX,
+          'upgrade all members, since cluster level 11 takes more',
+        );
+      if (stored.isLost && needsResult(machines.get(address.machine) as AnyMachine, item)) throw resultError(stored);
     } catch (thrown) {
       if (signal.aborted || own?.isCutOffBy(thrown) === true) {
         if (!signal.aborted && own?.hasReached === false) this.#reportCutOff(address, item, thrown);
@@ -135,26 +151,34 @@ export class EffectCode {
       span.end();
     }
     meter.ran(address.machine, 'effect', begun, true);
-    return this.#returned(address, item, returned, { trace: span.trace, hasWritten: own?.hasWritten === true });
+    return this.#returned(address, item, stored, { trace: span.trace, hasWritten: own?.hasWritten === true });
+  }
+
+  /** A new cluster that lacks one of its seeds raises its level only on demand. */
+  async #takesLargeResults(signal: AbortSignal): Promise<boolean> {
+    const { level, runtime } = this.#parts;
+    for (let tries = 1; ; tries++) {
+      const refusal = level.demand(FeatureLevel.largeResults);
+      if (!isFlotillaError(refusal, 'NotReady') || tries === LEVEL_WAIT.tries) return refusal === undefined;
+      await delay(runtime, LEVEL_WAIT.pauseMs, signal);
+    }
   }
 
   #returned(
     address: InstanceAddress,
     item: StoredOutboxItem,
-    returned: unknown,
+    stored: StoredResult,
     { trace, hasWritten }: { readonly trace: string | undefined; readonly hasWritten: boolean },
   ): AttemptEnd {
-    const { node, printer } = this.#parts;
-    const stored = storedResultOf(
-      item.done === undefined ? undefined : returned,
-      node.mayUse(FeatureLevel.streamedText),
-    );
-    const { result, change: reason, isLost: resultLost = false } = stored;
-    const subject = `${address.machine} ${item.name}`;
-    if (reason !== undefined && (resultLost || !this.#reported.has(subject))) {
+    const { node } = this.#parts;
+    const [result, resultLost] = stored.isLost ? [undefined, true] : [stored.result, false];
+    const subject = `${address.machine} ${item.name} ${resultLost}`;
+    if ((stored.isLost || stored.isCopy) && !this.#reported.has(subject)) {
+      const reason = stored.isLost
+        ? `done runs without it, since it ${stored.reason}`
+        : 'it is not plain data, so done gets a copy of the data in it';
       reportEvent(node, { name: 'effect.result_changed', ...eventFieldsOf(address, item), reason });
       this.#reported.add(subject);
-      if (resultLost) printer?.lostResult(address, item.name, reason);
     }
     return (hasWritten || resultLost) && node.mayUse(FeatureLevel.callsOfEffects)
       ? { kind: 'returnedWithDetails', result, trace, resultLost, hasWritten }

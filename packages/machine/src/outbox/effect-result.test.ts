@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { storedResultOf } from './effect-result.js';
+import { defineMachine } from '../define-machine.js';
+import { needsResult, storedResultOf } from './effect-result.js';
 
 class Charge {
   readonly id = 7n;
@@ -18,13 +19,42 @@ const nested = (depth: number, wrap: (inner: unknown) => unknown): unknown =>
 test.each([
   ['an instance of a class', [new Charge()], [{ id: 7n, at: new Date(5) }]],
   ['a value with toJSON', { price: { toJSON: () => '1.50' } }, { price: '1.50' }],
-  ['a value that throws when it is read', unreadable, undefined],
-  ['a large value', 'x'.repeat(140_000), undefined],
-  ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), undefined],
-])('%s is changed for done, and is not a failure', (_, returned, result) => {
-  expect(storedResultOf(returned)).toEqual({
-    result,
-    change: expect.any(String),
-    ...(result === undefined && { isLost: true }),
-  });
+])('%s is copied for done', (_, returned, result) => {
+  expect(storedResultOf(returned, [], true)).toMatchObject({ result, isCopy: true, isLost: false });
+});
+
+test.each([
+  ['a value that throws when it is read', unreadable, [], 'InvalidArgument'],
+  ['a function', () => 1, [], 'InvalidArgument'],
+  ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), [], 'InvalidArgument'],
+  ['a large value', 'x'.repeat(1_050_000), [], 'LimitExceeded'],
+  ['a value that is too large beside the arguments', 'x'.repeat(1_000_000), ['y'.repeat(50_000)], 'LimitExceeded'],
+])('%s cannot reach done', (_, returned, args, code) => {
+  expect(storedResultOf(returned, args, true)).toMatchObject({ isLost: true, code });
+});
+
+const machine = defineMachine({
+  initial: () => ({ seen: [] as unknown[] }),
+  commands: {
+    reads: (state, result: unknown) => void state.seen.push(result),
+    takesAll: (state, ...all: unknown[]) => void state.seen.push(all),
+    takesNothing: (state) => void state.seen.push(0),
+    skips: (state, _result: unknown, id: number) => void state.seen.push(id),
+    checks(state, result: unknown) {
+      state.seen.push(this.resultLost === true ? 'lost' : result);
+    },
+  },
+});
+
+test.each([
+  ['reads', undefined, true],
+  ['takesAll', undefined, true],
+  ['isMissing', undefined, true],
+  ['takesNothing', 'reads', false],
+  ['skips', 'reads', false],
+  ['checks', undefined, false],
+  ['checks', 'reads', true],
+])('with done %s and failed %s, the need for the result is %s', (done, failed, isNeeded) => {
+  const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done, failed };
+  expect(needsResult(machine, item)).toBe(isNeeded);
 });

@@ -1,38 +1,86 @@
-import { checkSize, isError } from '@flotilla/errors/internal';
-import { decodeValue, encodeValue, kindOf, withoutHalfPairs } from '@flotilla/machine-format/internal';
+import { isError } from '@flotilla/errors/internal';
+import {
+  ARGUMENT_BYTES_MAX,
+  decodeValue,
+  encodeValue,
+  kindOf,
+  type StoredOutboxItem,
+  withoutHalfPairs,
+} from '@flotilla/machine-format/internal';
+import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
-import { ITEM_BYTES_MAX } from './outgoing.js';
+import { readsArgument } from '../instance/parameters.js';
 
-/** What `done` gets of a result, and why that differs from what the effect returned. */
-interface StoredResult {
+/** A result as `done` gets it. `bytes` is the size of all arguments of that command. */
+interface KeptResult {
+  readonly isLost: false;
   readonly result: unknown;
-  readonly change?: string;
-  readonly isLost?: true;
+  readonly bytes: number;
+  /** Whether it differs from what the effect returned, which was not plain data. */
+  readonly isCopy: boolean;
 }
 
-const LOST = `it is unreadable or above ${ITEM_BYTES_MAX} bytes, so done gets undefined, and this.resultLost is true`;
+interface LostResult {
+  readonly isLost: true;
+  readonly code: 'LimitExceeded' | 'InvalidArgument';
+  /** Continues "its result". */
+  readonly reason: string;
+}
 
-/** A copy of a result that can be stored. It never throws: the effect has done its work, whatever it returned. */
-export function storedResultOf(returned: unknown, takesAnyText: boolean = true): StoredResult {
+export type StoredResult = KeptResult | LostResult;
+
+/**
+ * A copy of a result that can be stored, or the reason why there is none. It never throws.
+ *
+ * @param args Those of the effect, which `done` gets after the result
+ */
+export function storedResultOf(returned: unknown, args: readonly unknown[], takesAnyText: boolean): StoredResult {
   try {
-    return { result: takesAnyText ? storable(returned) : withoutHalfPairs(() => storable(returned)) };
+    return takesAnyText ? storable(returned, args, false) : withoutHalfPairs(() => storable(returned, args, false));
   } catch {
     try {
-      return {
-        result: storable(plainCopyOf(returned, takesAnyText)),
-        change: 'it is not plain data, so done gets a copy of the data in it',
-      };
-    } catch {
-      return { result: undefined, change: LOST, isLost: true };
+      const copy = plainCopyOf(returned, takesAnyText);
+      if (copy === undefined) throw new TypeError('it has no data');
+      return storable(copy, args, true);
+    } catch (error) {
+      return { isLost: true, code: 'InvalidArgument', reason: `cannot be stored: ${failureOf(error).message}` };
     }
   }
 }
 
+/** @param advice What the user can do about it */
+export function tooLarge(bytes: number, bytesMax: number, advice: string): LostResult {
+  const reason = `takes ${bytes} bytes together with the effect's arguments, and the limit is ${bytesMax}; ${advice}`;
+  return { isLost: true, code: 'LimitExceeded', reason };
+}
+
+/** Ends an effect for good. Its `outcome` warns a `failed` command that the work was not left undone. */
+export function resultError({ code, reason }: LostResult): Error {
+  const fields = { name: 'ResultLostError', code, retry: false, outcome: 'unknown' };
+  return Object.assign(new Error(`the effect has run, but its result ${reason}`), fields);
+}
+
+/**
+ * Whether the `done` of an effect cannot run without the result. One that checks `resultLost` can, and is the only
+ * command to hear of the effect's end if there is no `failed`.
+ */
+export function needsResult(machine: AnyMachine, { done = '', failed, version = 0 }: StoredOutboxItem): boolean {
+  const having = versionsOf(machine).filter((each) => each.version >= version && Object.hasOwn(each.commands, done));
+  const needs = ({ commands, schemas = {} }: AnyMachine): boolean => {
+    const text = Function.prototype.toString.call(commands[done]);
+    if (failed === undefined && /\bresultLost\b/.test(text)) return false;
+    return Object.hasOwn(schemas, done) || readsArgument(text, 1);
+  };
+  return having.length === 0 || having.some(needs);
+}
+
 /** The result is checked inside an array, as the arguments of `done` will hold it. */
-function storable(result: unknown): unknown {
-  const bytes = encodeValue([result], 'result');
-  checkSize('the result of an effect', bytes.length - 1, ITEM_BYTES_MAX);
-  return (decodeValue(bytes) as unknown[])[0];
+function storable(result: unknown, args: readonly unknown[], isCopy: boolean): StoredResult {
+  const encoded = encodeValue([result, ...args], 'result');
+  const bytes = encoded.length;
+  if (bytes > ARGUMENT_BYTES_MAX)
+    return tooLarge(bytes, ARGUMENT_BYTES_MAX, 'return less, or store it in pieces through this.instance');
+  return { isLost: false, result: (decodeValue(encoded) as unknown[])[0], bytes, isCopy };
 }
 
 /** An instance of a class becomes what its `toJSON` returns, or its own fields. Functions and cycles are left out. */
@@ -42,7 +90,7 @@ function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
 
   function copy(value: unknown): unknown {
     // Each part takes at least a byte.
-    checkSize('the result of an effect', ++parts, ITEM_BYTES_MAX);
+    if (++parts > ARGUMENT_BYTES_MAX) throw new RangeError(`it has more than ${ARGUMENT_BYTES_MAX} values`);
     if (typeof value === 'string') return takesAnyText ? value : value.toWellFormed();
     if (typeof value === 'function' || typeof value === 'symbol' || ancestors.has(value)) return undefined;
     if (typeof value !== 'object' || value === null) return value;

@@ -42,11 +42,6 @@ export class FailurePrinter {
     );
   }
 
-  lostResult({ machine, userKey }: InstanceAddress, effect: string, reason: string): void {
-    const subject = `${shown(effect)} of ${shown(userKey)} of ${shown(machine)}:`;
-    console.error('flotilla: the result of an effect is lost:', subject, reason);
-  }
-
   stop(): void {
     for (const { timer } of this.#repeats.values()) timer.cancel();
     this.#repeats.clear();

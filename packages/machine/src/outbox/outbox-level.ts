@@ -6,13 +6,14 @@ import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 
-type Level = (typeof FeatureLevel)['outboxes' | 'callsOfEffects' | 'databases' | 'keptTimers'];
+type Level = (typeof FeatureLevel)['outboxes' | 'callsOfEffects' | 'databases' | 'keptTimers' | 'largeResults'];
 
 const FEATURES: Readonly<Record<Level, string>> = {
   [FeatureLevel.outboxes]: 'effects and messages',
   [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
   [FeatureLevel.databases]: 'the timers, effects and messages of tenants, and keys beside them,',
   [FeatureLevel.keptTimers]: 'timers that are kept or restored',
+  [FeatureLevel.largeResults]: 'large results of effects',
 };
 
 /** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */

@@ -26,8 +26,8 @@ import type { AnyMachine } from '../define-machine.js';
 import type { Put } from '../instance/change-entry.js';
 import { argumentsTaken, parametersOfCommand, parametersOfEffect } from '../instance/parameters.js';
 
-/** The arguments of one item, and the result of an effect. Together they fit into the timer that reports it. */
-export const ITEM_BYTES_MAX: number = 128 * 1_024;
+/** The arguments of one item. */
+const ITEM_BYTES_MAX = 128 * 1_024;
 /** What one command may add. With its timers, it leaves room in the entry for a part of the state and of the reply. */
 const COMMAND_BYTES_MAX = 256 * 1_024;
 /** What an item takes beside its value, roughly. */

@@ -12,10 +12,16 @@ import {
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
+import { VALUE_BYTES_MAX } from '@flotilla/protocol';
 import type { Call } from '@flotilla/protocol/internal';
 import type { Put } from '../instance/change-entry.js';
 import type { NeededCommand } from '../instance/machine-code.js';
 import { itemName } from '../outbox/outgoing.js';
+
+/** It leaves room for the key, with which a restore stages the item in one value. */
+const ITEM_BYTES_MAX = VALUE_BYTES_MAX - 1_024;
+/** What is left of an error's texts beside the largest arguments, in characters. */
+const SHORT_ERROR = { name: 100, message: 500 };
 
 export function neededBy(timerId: string, call: Call): NeededCommand {
   return { name: call.name, version: versionOfTimer(timerId), argumentsTaken: argumentsNeededBy(timerId, call) };
@@ -54,7 +60,16 @@ export function putsOfKeptItem(item: StoredOutboxItem): readonly Put[] {
   const suffix =
     item.dueAtMs === undefined ? FAILED_PREFIX + itemName(item.createdAtMs, item.id) : KEPT_TIMER_PREFIX + item.id;
   return [
-    { suffix, value: encodeChecked(item) },
+    { suffix, value: storedValueOf(item) },
     { suffix: AWAITED_PREFIX + item.id, value: new Uint8Array(0) },
   ];
+}
+
+/** If the arguments of a `done` nearly fill a value, its error is shortened. */
+function storedValueOf(item: StoredOutboxItem): Uint8Array {
+  const value = encodeChecked(item);
+  if (value.length <= ITEM_BYTES_MAX || item.error === undefined) return value;
+  const { name, message } = item.error;
+  const error = { name: name.slice(0, SHORT_ERROR.name), message: message.slice(0, SHORT_ERROR.message) };
+  return encodeChecked({ ...item, error });
 }

@@ -27,9 +27,12 @@ export class TimerChanges implements Timers {
   /** By how many bytes they make the instance grow. */
   growth = 0;
   readonly #base: Timers;
+  readonly #bytesMax: number;
   readonly #changed = new Map<string, Uint8Array | undefined>();
 
-  constructor(base: Timers) {
+  /** @param bytesMax The limit for `bytes` */
+  constructor(base: Timers, bytesMax: number = COMMAND_BYTES_MAX) {
+    this.#bytesMax = bytesMax;
     this.#base = base;
     this.timers = base.timers;
     this.timersSet = base.timersSet;
@@ -85,7 +88,7 @@ export class TimerChanges implements Timers {
   }
 
   #count(bytes: number): void {
-    checkSize('the timers that one command sets and cancels', this.bytes + bytes, COMMAND_BYTES_MAX);
+    checkSize('the timers that one command sets and cancels', this.bytes + bytes, this.#bytesMax);
     this.bytes += bytes;
   }
 

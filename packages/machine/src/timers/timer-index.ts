@@ -8,6 +8,9 @@ import type { StoreIndex } from '../replica/store-indexes.js';
 import { isHeadKey } from '../replica/stored-keys.js';
 import type { Wait } from './timer-waits.js';
 
+/** A batch of due timers ends with this many bytes, since each may carry the large result of an effect. */
+const DUE_BYTES = 1_048_576;
+
 /** The time of a timer that is due by every clock, however wrong. */
 export const AT_ONCE = 0;
 
@@ -36,9 +39,12 @@ export function* storedTimers(store: KvStore, key: string): Generator<string, vo
 /** The first timers of an instance that are due at a time, by id. @throws {FlotillaError} MalformedFrame */
 export function dueTimers(store: KvStore, key: string, untilMs: number): ReadonlyMap<string, Call> {
   const due = new Map<string, Call>();
+  let bytes = 0;
   for (const id of storedTimers(store, key)) {
-    if (timeOfTimer(id) > untilMs || due.size === BATCH_CALLS_MAX) break;
-    due.set(id, decodeTimer(store.latest(key + TIMER_PREFIX + id)?.value as Uint8Array));
+    if (timeOfTimer(id) > untilMs || due.size === BATCH_CALLS_MAX || bytes >= DUE_BYTES) break;
+    const timer = store.latest(key + TIMER_PREFIX + id)?.value as Uint8Array;
+    bytes += timer.length;
+    due.set(id, decodeTimer(timer));
   }
   return due;
 }

@@ -138,6 +138,8 @@ export const FeatureLevel = {
   // Level 11 is release 0.11.0.
   /** A release can be held or withdrawn. It comes with its name and its files for a member that has this level. */
   rollouts: 11,
+  /** The timer of a `done` may have as many bytes of arguments as any call. */
+  largeResults: 11,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -69,7 +69,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   follow(key?: string, options: FollowOptions = {}): Live<unknown> {
     // Only checks the arguments, since nothing iterates it.
     this.#current().instances.follow(key, options);
-    return liveOf((given) => this.#valuesOf((instances, own) => instances.follow(key, own), given), options);
+    return this.#live((instances, own) => instances.follow(key, own), options);
   }
 
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
@@ -87,10 +87,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
       open(this.#current().instances, options?.signal).follow(given);
       const signals = [given.signal, options?.signal].filter((each) => each !== undefined);
       const pagesOf: Follow<M> = (instances, own) => open(instances, undefined).follow(own);
-      return liveOf((own) => this.#valuesOf(pagesOf, own), {
-        ...given,
-        signal: AbortSignal.any(signals),
-      }) as Live<never>;
+      return this.#live(pagesOf, { ...given, signal: AbortSignal.any(signals) }) as Live<never>;
     };
     return { ...this.#listing(open, options?.signal), follow };
   };
@@ -161,6 +158,15 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     } catch (error) {
       throw ended.aborted && isFlotillaError(error) ? withOutcome(ended.reason, error.outcome) : error;
     }
+  }
+
+  #live(follow: Follow<M>, options: FollowOptions): Live<unknown> {
+    const owner = { runtime: this.#host.activity.runtime, closing: () => this.#stopped };
+    return liveOf(
+      (given) => this.#valuesOf(follow, given),
+      options,
+      () => owner,
+    );
   }
 
   /** Ends without an error if the page asks for it, as the clean-up of a component does. */

@@ -343,8 +343,8 @@ export class ScopedClient implements KeyValueClient {
    * for await (const workers of db.follow({ prefix: 'worker/' })) console.log([...workers.keys()]);
    */
   follow(selector: KeySelector, options: FollowKeysOptions = {}): LiveView {
-    const { long, outage } = this.#core.services.coordination;
-    const pairs = new LivePairs({ long, outage, client: this }, selector, options);
+    const { long, outage, runtime } = this.#core.services.coordination;
+    const pairs = new LivePairs({ long, outage, runtime, client: this }, selector, options);
     this.#core.checkKeyspaceOption(options);
     return pairs;
   }

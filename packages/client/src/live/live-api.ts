@@ -2,7 +2,10 @@
 export interface LiveSnapshot<T> {
   /** What `follow` yielded last; undefined before the first. It stays during an outage, and after an error. */
   readonly value: T | undefined;
-  /** Why the store has failed, such as PermissionDenied. A lost connection is not an error. */
+  /**
+   * Why the store has no current value, such as the error of its query. The store follows again after growing pauses,
+   * and the next value clears the error. A refusal of access ends the store. A lost connection is not an error.
+   */
   readonly error: Error | undefined;
   /** Whether changes arrive now. While it is false, `value` may be outdated. */
   readonly connected: boolean;

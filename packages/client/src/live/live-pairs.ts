@@ -30,7 +30,7 @@ export interface LiveView extends Live<ReadonlyMap<string, KeyValuePair>>, Async
   close(): void;
 }
 
-type Parts = Pick<Coordination, 'client' | 'long' | 'outage'>;
+type Parts = Pick<Coordination, 'client' | 'long' | 'outage' | 'runtime'>;
 
 const OPERATION = 'following the keys';
 
@@ -89,7 +89,14 @@ export class LivePairs implements LiveView {
     this.#parts = parts;
     this.#selector = end === undefined ? key : { key, end };
     this.#options = withCallerContext(options);
-    const store = followStore((given) => this.#follow(given, this.#closed.signal), this.#options);
+    const { runtime, long } = parts;
+    const closed = this.#closed.signal;
+    const owner = { runtime, closing: () => AbortSignal.any([long.closing, closed]) };
+    const store = followStore(
+      (given) => this.#follow(given, closed),
+      this.#options,
+      () => owner,
+    );
     this.subscribe = store.subscribe;
     this.getSnapshot = store.getSnapshot;
     this.getServerSnapshot = store.getServerSnapshot;

@@ -149,14 +149,17 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       checkOptionNames(options, [...Object.keys(FOLLOW_RULES), 'query', 'args']);
       checkOptions(options, FOLLOW_RULES);
       const call = queryCall(options);
-      return liveOf(async function* (given) {
+      let owner: CallerParts | undefined;
+      async function* values(given: FollowOptions): AsyncGenerator {
         const { signal } = given;
         // A member that starts during an outage has no client yet.
         const untilReady = { timeoutMs: Infinity, ...(signal && { signal }) };
         const { parts, caller, followers } = await connected(untilReady);
+        owner = parts;
         if (call === undefined) return yield* followers.statesOf(headKey, given);
         for await (const outcome of followQuery(parts, caller, headKey, call, given)) yield settle(outcome);
-      }, options) as Live<never>;
+      }
+      return liveOf(values, options, () => owner) as Live<never>;
     },
     async remove(key, options = {}) {
       const headKey = headKeyOf(key, machine);

@@ -1,7 +1,7 @@
 // Makes what `list` and `find` return.
 import { checkOptionNames, checkOptions, FUNCTION, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { entriesRange, type IndexBounds, instancesPrefix } from '@flotilla/protocol/internal';
-import { liveOf } from '../live/follow-store.js';
+import { liveOf, type StoreOwner } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type { FollowingParts } from './followed-details.js';
 import { followSearch } from './followed-search.js';
@@ -55,13 +55,17 @@ class SearchPages extends InstancePages<Parts> implements Search<unknown> {
     const [connect, order] = [this.#connect, this.#order];
     pageLimitOf(order);
     const signals = [options.signal, order.options.signal].filter((each) => each !== undefined);
+    let owner: StoreOwner | undefined;
     return liveOf(
       async function* (given) {
         const { signal } = given;
         // A member that starts during an outage has no client yet.
-        yield* followSearch(await connect({ timeoutMs: Infinity, ...(signal && { signal }) }), order, given);
+        const connected = await connect({ timeoutMs: Infinity, ...(signal && { signal }) });
+        owner = connected.parts;
+        yield* followSearch(connected, order, given);
       },
       { ...options, ...(signals.length > 0 && { signal: AbortSignal.any(signals) }) },
+      () => owner,
     );
   }
 }

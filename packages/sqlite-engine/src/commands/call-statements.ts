@@ -12,7 +12,7 @@ import {
   type Write,
 } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
-import { pragmaOf } from '../sql/statement-kind.js';
+import { isOn, pragmaOf } from '../sql/statement-kind.js';
 import type { SqlValue } from '../database-api.js';
 import { checkFinished } from './synchronous.js';
 
@@ -115,8 +115,13 @@ export class CallStatements {
       const advice = tokens.includes('optimize') ? '. ANALYZE renews the statistics' : '';
       throw refused(sql, `it works on one file, and not on the data${advice}`);
     }
-    if (kind === 'setting' && pragmaOf(tokens).name !== 'defer_foreign_keys')
-      throw refused(sql, 'it would change only one connection. A migration may have it');
+    if (kind === 'setting') {
+      const { name, argument = '' } = pragmaOf(tokens);
+      // They are always on.
+      if (name === 'foreign_keys' && isOn(argument)) return NOTHING;
+      if (name !== 'defer_foreign_keys')
+        throw refused(sql, 'it would change only one connection. A migration may have it');
+    }
     if (this.#writes === undefined) {
       // A query has nothing to undo.
       if (kind === 'savepoint') return NOTHING;

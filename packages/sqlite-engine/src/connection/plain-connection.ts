@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, isError, shown } from '@flotilla/errors/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
+import { limitRefusal } from '../sql/limited-writes.js';
 import { kindOf, type StatementKind } from '../sql/statement-kind.js';
 import { firstToken, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../database-api.js';
@@ -136,7 +137,7 @@ export class PlainConnection {
     const tokens = first === 'select' ? [] : tokensOf(sql);
     const kind = kindOf(tokens);
     const isCompiled = kind !== 'setting' && kind !== 'file';
-    const statement = isCompiled ? this.watched(() => this.native.prepare(sql)) : undefined;
+    const statement = isCompiled ? this.#prepare(sql) : undefined;
     const hasMore =
       statement === undefined
         ? tokens.some((token, at) => tokens[at - 1] === ';' && token !== ';')
@@ -158,6 +159,14 @@ export class PlainConnection {
   /** Compiles a statement of the program once more, past the cache. */
   compileAgain({ sql }: Compiled): NativeStatement {
     return this.#checked(this.watched(() => this.native.prepare(sql)));
+  }
+
+  #prepare(sql: string): NativeStatement {
+    try {
+      return this.watched(() => this.native.prepare(sql));
+    } catch (error) {
+      throw limitRefusal(sql, error) ?? error;
+    }
   }
 
   #checked(statement: NativeStatement): NativeStatement {

@@ -1,5 +1,5 @@
 import { temporaryFolder } from '@flotilla/fleet';
-import { callOf, settle } from '@flotilla/machine-format/internal';
+import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { RECURSION_MS, type RunSpec } from '@flotilla/tenants/internal';
 import { expect, onTestFinished, test } from 'vitest';
@@ -23,6 +23,7 @@ const FUNCTIONS = {
       db.exec('INSERT INTO t VALUES (1)');
       for (const until = performance.now() + 700; performance.now() < until;) db.exec(sql);
     },
+    insert: (db: Database, text: string) => db.sql.exec('INSERT INTO t VALUES (?)', text).rowsWritten,
     loop,
     ignoreError(db: Database, sql: string) {
       try {
@@ -73,6 +74,32 @@ test('the queries of all missing tenants share one empty database', async () => 
     return settle(run.outcomes[0]![0]!);
   });
   expect(one).toEqual(other);
+});
+
+test('foreign keys may be switched on, since they always are, but not off', async () => {
+  const { engine, orderOf } = await newEngine();
+  for (const [kind, name] of [
+    ['queries', 'read'],
+    ['commands', 'run'],
+  ] as const) {
+    using run = engine.run(
+      orderOf(
+        kind,
+        ['= ON', '(1);', '= OFF'].map((value) => [name, `PRAGMA foreign_keys ${value}`]),
+      ),
+    );
+    expect(run.outcomes.map(([outcome]) => isReturned(outcome!))).toEqual([true, true, false]);
+  }
+});
+
+test.each([
+  ['run', 'SELECT 1; DELETE FROM t ORDER BY a LIMIT 1', 'WHERE rowid IN (SELECT rowid FROM t ORDER BY a LIMIT 1)'],
+  ['insert', 'o\0ce', "replaceAll('\\0', '')"],
+])('what only workerd takes is refused with the code to write instead: %s %j', async (name, argument, code) => {
+  const { engine, orderOf } = await newEngine();
+  using run = engine.run(orderOf('commands', [[name, argument]]));
+  const refusal = { code: 'InvalidArgument', message: expect.stringContaining(code) };
+  expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining(refusal));
 });
 
 test('a query cannot make a value that is far larger than its tenant', async () => {

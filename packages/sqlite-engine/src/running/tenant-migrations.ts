@@ -17,6 +17,7 @@ import type { Migration } from '../migrations/migration-files.js';
 import { identityOf, listOf } from '../migrations/migration-identities.js';
 import { actionOf, type Step, stepsOf, switchesKeysOff } from '../migrations/migration-steps.js';
 import { CREATE_HISTORY } from '../sql/refusals.js';
+import { limitRefusal } from '../sql/limited-writes.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../sql/statement-kind.js';
 import { isFull } from './size-limit.js';
 import { dropSamples, dropTemporaryObjects } from './tenant-writes.js';
@@ -119,6 +120,10 @@ function runStep(connection: PlainConnection, { sql, tokens }: Step, hasKeysOff:
   if (dropped !== undefined) checkDrop(connection, sql, dropped);
   if (kind !== 'read') checkHistory({ sql, kind, tokens }, { tables: [] });
   const { name, argument = '' } = pragmaOf(tokens);
-  if (kind === 'setting' && name === 'writable_schema') connection.setWritableSchema(isOn(argument));
-  else connection.watched(() => connection.native.exec(sql));
+  if (kind === 'setting' && name === 'writable_schema') return connection.setWritableSchema(isOn(argument));
+  try {
+    connection.watched(() => connection.native.exec(sql));
+  } catch (error) {
+    throw limitRefusal(sql, error) ?? error;
+  }
 }

@@ -15,6 +15,10 @@ export const NOTE_MIGRATION = 'INSERT INTO flotilla_migrations VALUES (?, ?)';
 
 export const ROLLBACK_REASON = 'ROLLBACK would also undo earlier commands; use ABORT';
 
+const NUL_REASON =
+  'a parameter has a NUL character, at which Deno and Node 22 would cut the text when they read it. ' +
+  "Clean it with text.replaceAll('\\0', ''), or store it as a Uint8Array";
+
 export function refused(sql: string, reason: string): FlotillaError<'InvalidArgument'> {
   return invalidArgument('sql', `${shown(sql)} is refused: ${reason}`);
 }
@@ -31,7 +35,7 @@ export function checkText(sql: string, tokens: readonly string[]): void {
 /** For a runtime that cuts a text at its first NUL character. @throws {FlotillaError} InvalidArgument */
 export function checkNoNul(sql: string, { values, named }: Bindings): void {
   if ([...values, ...(named?.values() ?? [])].some((value) => typeof value === 'string' && value.includes('\0')))
-    throw refused(sql, 'Deno and Node 22 read a text only up to its NUL character; store it as a Uint8Array');
+    throw refused(sql, NUL_REASON);
 }
 
 export function isOwnName(name: string): boolean {

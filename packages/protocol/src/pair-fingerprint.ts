@@ -21,7 +21,12 @@ export class PairFingerprint {
 
   /** Whether a backup ends its range here. */
   get isFull(): boolean {
-    return this.#count >= RANGE.pairsMax || this.#bytes >= RANGE.bytesMax;
+    return this.fill >= 1;
+  }
+
+  /** Its share of a full range. */
+  get fill(): number {
+    return Math.max(this.#count / RANGE.pairsMax, this.#bytes / RANGE.bytesMax);
   }
 
   /** @param key The stored key */

@@ -1,4 +1,4 @@
-// An index is a map with four kinds of entries. The first letter of a key says which kind it has.
+// An index is a map with six kinds of entries. The first letter of a key says which kind it has.
 import { blob, type Codec, list, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { PAGE_BYTES, type TenantRecord } from '@flotilla/tenants/internal';
 
@@ -39,6 +39,41 @@ export const RANGE: Codec<RangeEntry> = struct({ fingerprint: blob(), size: vari
 /** The first stored key of a range follows it, as a one-byte string. */
 export function rangePrefix(group: number): string {
   return `r${group}/`;
+}
+
+/** A range whose pairs have changed since its chunk was stored. Only an index of version 2 has such entries. */
+export interface PatchedEntry extends Omit<RangeEntry, 'chunk'> {
+  /** The numbers of the bundles that have its patches, the oldest first. */
+  readonly bundles: readonly number[];
+  /** The plain bytes of all those patches. */
+  readonly patchBytes: number;
+}
+
+export const PATCHED: Codec<PatchedEntry> = struct({
+  fingerprint: blob(),
+  size: varint,
+  bundles: list(varint),
+  patchBytes: varint,
+});
+
+/** The first stored key of a range follows it. Its entry overrides the fingerprint and the size of that range. */
+export function patchedPrefix(group: number): string {
+  return `q${group}/`;
+}
+
+/** The patches that one run has made for neighbouring ranges. They share a chunk, which compresses better. */
+export type BundleEntry = Omit<RangeEntry, 'fingerprint'>;
+
+export const BUNDLE: Codec<BundleEntry> = struct({ size: varint, chunk: CHUNK });
+
+/** The number of a bundle follows it. */
+export function bundlePrefix(group: number): string {
+  return `b${group}/`;
+}
+
+/** Whether a reader of index version 1 would overlook an entry, and so restore outdated pairs. */
+export function needsPatches(key: string): boolean {
+  return key.startsWith('q');
 }
 
 /** Says which content the segments of a tenant have. It is missing while they change. */

@@ -1,13 +1,11 @@
-import { BackupWriter, mailboxOf, readStoredPairs } from '@flotilla/protocol/internal';
-import { encodeRecord, keyAfterTenant, PAGE_BYTES, storedKeyOfTenant } from '@flotilla/tenants/internal';
+import { BackupWriter, readStoredPairs } from '@flotilla/protocol/internal';
+import { encodeRecord, PAGE_BYTES } from '@flotilla/tenants/internal';
 import {
   chunkSize,
   COPY,
   copyPrefix,
   isCopyOf,
   type PageChunk,
-  RANGE,
-  type RangeEntry,
   rangePrefix,
   SEGMENT,
   segmentKey,
@@ -15,11 +13,15 @@ import {
 } from '../format/entries.js';
 import type { PointFacts } from '../format/index-format.js';
 import { type ListedTenant, tenantOfPair } from '../format/listed-tenant.js';
+import { getRange, type StoredRange } from '../store/stored-ranges.js';
 import { type ChunkSource, readChunks, type WantedChunk } from './read-chunks.js';
+import { readRanges } from './read-ranges.js';
 
 export interface BytesOptions {
-  /** The qualified key of the only tenant that is wanted. The file then lacks the others, and most other keys. */
-  readonly tenant?: string | undefined;
+  /** How the stored keys begin that are wanted, as one-byte strings. The file then lacks most others. Default: all. */
+  readonly prefixes?: readonly string[] | undefined;
+  /** Whether the pages of a tenant are wanted. Default: those of all. */
+  readonly wantsPages?: ((tenant: ListedTenant) => boolean) | undefined;
   /** Called with the bytes of keys and files so far, and with their total. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
@@ -31,24 +33,23 @@ interface PointSource extends ChunkSource {
 /** Turns a point into the bytes of a backup file. The pairs decide which tenants it has, and in which versions. */
 export async function* pointBytes(
   source: PointSource,
-  { tenant, onProgress }: BytesOptions,
+  { prefixes, wantsPages, onProgress }: BytesOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { entries, facts } = source;
   const { head, hasTenants, revisions, access } = facts;
   const keys = entries.keysByPrefix('rc');
-  const only = tenant === undefined ? undefined : storedKeyOfTenant(tenant);
-  const rangesOf = (group: number): RangeEntry[] =>
+  const rangesOf = (group: number): StoredRange[] =>
     (keys.get(rangePrefix(group)) ?? [])
-      .filter((first, at, all) => only === undefined || mayHaveKeysOf(only, first, all[at + 1]))
-      .map((first) => entries.get(rangePrefix(group) + first, RANGE) as RangeEntry);
+      .filter((first, at, all) => prefixes === undefined || mayHaveKeysOf(prefixes, first, all[at + 1]))
+      .map((first) => getRange(entries, group, first) as StoredRange);
   let [doneBytes, totalBytes] = [0, 0];
   for (const group of head.groups) {
     for (const { size } of rangesOf(group)) totalBytes += size;
-    for (const stored of only === undefined ? (keys.get(copyPrefix(group)) ?? []) : [only])
+    for (const stored of wantsPages === undefined ? (keys.get(copyPrefix(group)) ?? []) : [])
       totalBytes += (entries.get(copyPrefix(group) + stored, COPY)?.pages ?? 0) * PAGE_BYTES;
   }
-  async function* read(wanted: Iterable<WantedChunk>): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const plain of readChunks(source, wanted)) {
+  async function* counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const plain of chunks) {
       onProgress?.((doneBytes += plain.length), totalBytes);
       yield plain;
     }
@@ -60,15 +61,18 @@ export async function* pointBytes(
     yield writer.group(group, revisions[at] as number);
     const copied: ListedTenant[] = [];
     const lacked: ListedTenant[] = [];
-    for await (const pairs of read(rangesOf(group).filter(({ size }) => size > 0))) {
+    const ranges = rangesOf(group).filter(({ size }) => size > 0);
+    for await (const pairs of counted(readRanges(source, ranges))) {
       yield writer.pairs(pairs);
       for (const pair of hasTenants ? readStoredPairs(pairs) : []) {
         const listed = tenantOfPair(pair);
-        if (listed === undefined || (only !== undefined && listed.stored !== only)) continue;
-        (isCopyOf(entries.get(copyPrefix(group) + listed.stored, COPY), listed.record) ? copied : lacked).push(listed);
+        if (listed === undefined) continue;
+        if (!isCopyOf(entries.get(copyPrefix(group) + listed.stored, COPY), listed.record)) lacked.push(listed);
+        else if (wantsPages?.(listed) ?? true) copied.push(listed);
       }
     }
-    const chunks = read(chunksOf(source, copied));
+    if (wantsPages !== undefined) for (const { record } of copied) totalBytes += record.pages * PAGE_BYTES;
+    const chunks = counted(readChunks(source, chunksOf(source, copied)));
     for (const { key, record } of copied) {
       yield writer.tenant({ kind: 'begin', key });
       for (let page = 1; page <= record.pages;) {
@@ -84,9 +88,11 @@ export async function* pointBytes(
   yield writer.end(access);
 }
 
-/** Whether a range may have the record of a tenant, its timers or its mailbox. @param end Undefined for the last one */
-function mayHaveKeysOf(stored: string, first: string, end: string | undefined): boolean {
-  return [stored, mailboxOf(stored)].some((from) => first < keyAfterTenant(from) && (end === undefined || end > from));
+/** Whether a range may have a key with any of the prefixes. @param end Undefined for the last range */
+function mayHaveKeysOf(prefixes: readonly string[], first: string, end: string | undefined): boolean {
+  return prefixes.some(
+    (prefix) => (prefix >= first || first.startsWith(prefix)) && (end === undefined || end > prefix),
+  );
 }
 
 function* chunksOf(

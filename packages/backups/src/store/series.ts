@@ -3,7 +3,15 @@ import { decode, encode } from '@flotilla/bytes/internal';
 import { checkSize, unsupportedVersion } from '@flotilla/errors/internal';
 import { HASH_BYTES } from '@flotilla/tenants/internal';
 import { damagedObject, wrongKey } from '../format/backup-errors.js';
-import { INDEX, INDEX_BYTES_MAX, INDEX_MAGIC, INDEX_VERSION, type IndexContent } from '../format/index-format.js';
+import { needsPatches } from '../format/entries.js';
+import {
+  FIRST_INDEX_VERSION,
+  INDEX,
+  INDEX_BYTES_MAX,
+  INDEX_MAGIC,
+  INDEX_VERSION,
+  type IndexContent,
+} from '../format/index-format.js';
 import {
   byName,
   type IndexName,
@@ -89,7 +97,8 @@ export class Series {
   async encodeIndex(content: IndexContent): Promise<Uint8Array> {
     const plain = encode(INDEX, content);
     checkSize('the index of a backup', plain.length, INDEX_BYTES_MAX);
-    const flags = Uint8Array.of(INDEX_VERSION, Number(this.place.encryptionKey !== undefined));
+    const version = [...content.entries.keys()].some(needsPatches) ? INDEX_VERSION : FIRST_INDEX_VERSION;
+    const flags = Uint8Array.of(version, Number(this.place.encryptionKey !== undefined));
     const bytes = concat([MAGIC, flags, await this.seal(plain)]);
     return concat([bytes, this.place.tools.sha256(bytes)]);
   }
@@ -104,7 +113,7 @@ export class Series {
     if (!equals(tools.sha256(bytes), stored.subarray(-SHA256_BYTES)) || !equals(bytes.subarray(0, MAGIC.length), MAGIC))
       throw damaged('it is damaged');
     const [version = 0, isEncrypted] = bytes.subarray(MAGIC.length, MAGIC.length + 2);
-    if (version !== INDEX_VERSION)
+    if (version < FIRST_INDEX_VERSION || version > INDEX_VERSION)
       throw unsupportedVersion('the index of a backup', INDEX_VERSION, 'Use a later release')(version);
     // Whoever can write into the store could otherwise add a point of their own beside the encrypted ones.
     if (isEncrypted === 0 && encryptionKey !== undefined)

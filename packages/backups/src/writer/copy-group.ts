@@ -1,22 +1,19 @@
-import { ByteWriter, equals } from '@flotilla/bytes';
 import type { BackupContext, MomentSource } from '@flotilla/client/internal/backup';
-import { type GroupAtMoment, toOneByteString, writeStoredPair } from '@flotilla/protocol/internal';
+import type { GroupAtMoment } from '@flotilla/protocol/internal';
 import type { OwnPages } from '@flotilla/tenants/internal';
-import { COPY, copyPrefix, isCopyOf, RANGE, type RangeEntry, rangePrefix } from '../format/entries.js';
+import { COPY, copyPrefix, isCopyOf, rangePrefix } from '../format/entries.js';
 import { type ListedTenant, tenantOfPair } from '../format/listed-tenant.js';
+import { getRange, type StoredRange } from '../store/stored-ranges.js';
 import { changedStretches } from './changed-pairs.js';
 import { copyTenants, dropSegments } from './copy-tenants.js';
-import { type CutRange, cutRanges } from './range-cutter.js';
-import type { RunOutput } from './run-output.js';
+import { cutRanges } from './range-cutter.js';
+import { type RangeContext, RangeWriter } from './range-writer.js';
 
 /** One attempt to copy a moment. */
-export interface Pass extends BackupContext {
+export interface Pass extends BackupContext, RangeContext {
   readonly ownPages: OwnPages;
   readonly source: MomentSource;
-  readonly output: RunOutput;
   readonly hasTenants: boolean;
-  /** The keys of ranges and copies before this pass, as `IndexEntries.keysByPrefix` returns them. */
-  readonly knownKeys: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Brings the entries of one group up to the moment. Resolves to the tenants of which no member has a good copy. */
@@ -26,14 +23,12 @@ export async function copyGroup(pass: Pass, { group, revision, splits }: GroupAt
   const state = `${revision}/${splits}`;
   if (wholeGroups.get(group) === state) return [];
   wholeGroups.delete(group);
-  const [ranges, copies] = [rangePrefix(group), copyPrefix(group)];
-  const known = (knownKeys.get(ranges) ?? []).map((first) => ({
-    first,
-    ...(entries.get(ranges + first, RANGE) as RangeEntry),
-  }));
+  const [knownFirsts = [], copies] = [knownKeys.get(rangePrefix(group)), copyPrefix(group)];
+  const known = knownFirsts.map((first) => getRange(entries, group, first) as StoredRange);
+  const ranges = new RangeWriter(pass, group);
   const lacksCopy = ({ stored, record }: ListedTenant): boolean =>
     !isCopyOf(entries.get(copies + stored, COPY), record);
-  const waiting: { readonly key: string; readonly range: RangeEntry; readonly tenants: ListedTenant[] }[] = [];
+  const waiting: { readonly first: string; readonly tenants: ListedTenant[] }[] = [];
   const removed = new Set<string>();
   const knownTenants = (knownKeys.get(copies) ?? []).values();
   let nextTenant = knownTenants.next().value;
@@ -42,24 +37,19 @@ export async function copyGroup(pass: Pass, { group, revision, splits }: GroupAt
     for (; nextTenant !== undefined && (end === '' || nextTenant < end); nextTenant = knownTenants.next().value)
       if (nextTenant >= firsts[0]) removed.add(nextTenant);
     const outdated = new Set(firsts);
-    let isFirst = true;
-    for await (const cut of cutRanges(pages)) {
-      // The range before an empty stretch takes its keys. Only the first range of a group may be empty.
-      if (cut.pairs[0] === undefined && firsts[0] !== '') break;
-      const first = isFirst || cut.pairs[0] === undefined ? firsts[0] : toOneByteString(cut.pairs[0].key);
-      isFirst = false;
-      outdated.delete(first);
+    for await (const cut of cutRanges(pages, firsts)) {
+      outdated.delete(cut.first);
       const listed = pass.hasTenants ? cut.pairs.flatMap((pair) => tenantOfPair(pair) ?? []) : [];
       for (const { stored } of listed) removed.delete(stored);
-      const [key, tenants] = [ranges + first, listed.filter(lacksCopy)];
-      const range = await storeRange(output, cut, entries.get(key, RANGE));
+      const tenants = listed.filter(lacksCopy);
       // Without its fingerprint, the next run reads the range again, and so finds the tenants that this run has missed.
-      entries.set(key, RANGE, tenants.length === 0 ? range : { ...range, fingerprint: new Uint8Array(0) });
-      if (tenants.length > 0) waiting.push({ key, range, tenants });
-      await output.keepPace();
+      await ranges.add(cut, tenants.length === 0);
+      if (tenants.length > 0) waiting.push({ first: cut.first, tenants });
     }
-    for (const first of outdated) entries.delete(ranges + first);
+    for (const first of outdated) ranges.delete(first);
   }
+  await ranges.flush();
+  ranges.dropUnusedBundles(knownFirsts);
   for (const stored of removed) {
     entries.delete(copies + stored);
     dropSegments(entries, stored, 0);
@@ -67,19 +57,8 @@ export async function copyGroup(pass: Pass, { group, revision, splits }: GroupAt
 
   const wanted = waiting.flatMap(({ tenants }) => tenants);
   await copyTenants({ ...pass, group, revision, renewMoment: source.renew }, output, wanted);
-  for (const { key, range, tenants } of waiting) if (!tenants.some(lacksCopy)) entries.set(key, RANGE, range);
+  for (const { first, tenants } of waiting) if (!tenants.some(lacksCopy)) ranges.confirm(first);
   const lacked = wanted.filter(lacksCopy);
   if (lacked.length === 0) wholeGroups.set(group, state);
   return lacked;
-}
-
-async function storeRange(output: RunOutput, cut: CutRange, earlier: RangeEntry | undefined): Promise<RangeEntry> {
-  const { series } = output.open;
-  const writer = new ByteWriter(4_096);
-  for (const pair of cut.pairs) writeStoredPair(writer, pair);
-  const plain = writer.view();
-  const hash = series.hashOf(plain);
-  const isStored = earlier !== undefined && equals(earlier.chunk.hash, hash);
-  const chunk = isStored ? earlier.chunk : output.packs.add(hash, await series.seal(plain));
-  return { fingerprint: cut.fingerprint.encode(), size: plain.length, chunk };
 }

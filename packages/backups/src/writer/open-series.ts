@@ -3,6 +3,7 @@ import { damagedObject } from '../format/backup-errors.js';
 import { PACK, type PackEntry, packKey } from '../format/entries.js';
 import { IndexEntries } from '../store/index-entries.js';
 import type { ListedIndex, Series } from '../store/series.js';
+import { KnownDigests } from './pair-digests.js';
 
 /** What the writer knows of the series that it adds to. After a failed run it must be read again. */
 export class OpenSeries {
@@ -16,6 +17,7 @@ export class OpenSeries {
    * repair or a copy of the disks can give a revision another content. Both restart the writer.
    */
   readonly wholeGroups: Map<number, string> = new Map();
+  readonly digests: KnownDigests = new KnownDigests();
 
   constructor(series: Series, entries: IndexEntries = new IndexEntries()) {
     this.series = series;

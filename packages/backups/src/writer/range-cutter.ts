@@ -1,39 +1,67 @@
-import { PairFingerprint, type StoredPair } from '@flotilla/protocol/internal';
+import { compare, crc32c } from '@flotilla/bytes';
+import { fromOneByteString, PairFingerprint, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
+
+/**
+ * A new range is filled to a share between these, so that inserts do not split it at once. The share varies, or all
+ * ranges of a growing cluster would split in the same run.
+ */
+const FILL = { least: 0.5, most: 0.75 };
 
 export interface CutRange {
+  /** A stored key, as a one-byte string. */
+  readonly first: string;
   readonly pairs: StoredPair[];
   readonly fingerprint: PairFingerprint;
 }
 
-/** Cuts pairs into ranges that a replica can compare in one step. It yields at least one range, which may be empty. */
+/**
+ * Cuts pairs into ranges that a replica can compare in one step. Earlier ranges keep their first keys, so that they can
+ * be patched. The range before an empty one takes its keys, so only the first range of a group may be empty.
+ *
+ * @param firsts Those of the earlier ranges, ascending. No pair lies before the first
+ */
 export async function* cutRanges(
   pages: AsyncIterable<Iterable<StoredPair>>,
+  firsts: readonly [string, ...string[]],
 ): AsyncGenerator<CutRange, void, undefined> {
-  const ranges: CutRange[] = [];
+  const bounds = firsts.map((first) => fromOneByteString(first));
+  let [range, next] = [rangeOf(firsts[0], []), 1];
   for await (const page of pages) {
-    append(ranges, page);
-    yield* ranges.splice(0, ranges.length - 2);
+    for (const pair of page) {
+      for (; next < bounds.length && compare(pair.key, bounds[next] as Uint8Array) >= 0; next++) {
+        if (isKept(range)) yield range;
+        range = rangeOf(firsts[next] as string, []);
+      }
+      while (range.fingerprint.isFull) {
+        const start = startOf(range);
+        yield start;
+        const rest = range.pairs.slice(start.pairs.length);
+        range = rangeOf(toOneByteString((rest[0] ?? pair).key), rest);
+      }
+      add(range, pair);
+    }
   }
-  // The last two ranges share their pairs, as in a B-tree. Otherwise each insert into a full range would add a tiny
-  // one.
-  const rest = ranges.flatMap(({ pairs }) => pairs);
-  const half = ranges.length === 2 ? Math.ceil(rest.length / 2) : rest.length;
-  yield* append([], rest.slice(0, half));
-  if (half < rest.length) yield* append([], rest.slice(half));
+  if (isKept(range)) yield range;
 }
 
-function append(ranges: CutRange[], pairs: Iterable<StoredPair>): CutRange[] {
-  let last = ranges.at(-1) ?? begin(ranges);
-  for (const pair of pairs) {
-    if (last.fingerprint.isFull) last = begin(ranges);
-    last.pairs.push(pair);
-    last.fingerprint.add(pair.key, pair.value, pair.modRevision);
-  }
-  return ranges;
+function isKept({ first, pairs }: CutRange): boolean {
+  return pairs.length > 0 || first === '';
 }
 
-function begin(ranges: CutRange[]): CutRange {
-  const range = { pairs: [], fingerprint: new PairFingerprint() };
-  ranges.push(range);
+function startOf({ first, pairs }: CutRange): CutRange {
+  const fill = FILL.least + ((FILL.most - FILL.least) * crc32c((pairs[0] as StoredPair).key)) / 2 ** 32;
+  const start = rangeOf(first, []);
+  for (const pair of pairs) if (start.fingerprint.fill < fill) add(start, pair);
+  return start;
+}
+
+function rangeOf(first: string, pairs: readonly StoredPair[]): CutRange {
+  const range = { first, pairs: [], fingerprint: new PairFingerprint() };
+  for (const pair of pairs) add(range, pair);
   return range;
+}
+
+function add({ pairs, fingerprint }: CutRange, pair: StoredPair): void {
+  pairs.push(pair);
+  fingerprint.add(pair.key, pair.value, pair.modRevision);
 }

@@ -56,6 +56,10 @@ export class RunOutput {
     this.#saved = { atMs: runtime.now(), bytes: 0 };
   }
 
+  get limits(): OutputLimits {
+    return this.#parts.limits;
+  }
+
   get uploaded(): { readonly objects: number; readonly bytes: number } {
     const { count, bytes } = this.#indexes;
     return { objects: this.packs.count - this.#packsBefore + count, bytes: this.packs.bytes + bytes };

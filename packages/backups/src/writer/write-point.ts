@@ -2,6 +2,7 @@ import { linkedAbort } from '@flotilla/client/internal';
 import {
   type BackupContext,
   Coordinators,
+  hasLevel,
   headOf,
   MomentSource,
   newestAccess,
@@ -9,7 +10,7 @@ import {
 } from '@flotilla/client/internal/backup';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
-import type { GroupAtMoment } from '@flotilla/protocol/internal';
+import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';
 import type { ListedTenant } from '../format/listed-tenant.js';
@@ -64,8 +65,12 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
       const now = { layout: source.layout, answers: await statusesOf(context) };
       const head = headOf(now, { clusterId: context.client.clusterId, time, software: context.software });
       const [hasTenants, access] = [head.hasTenants === true, await newestAccess(context, answers)];
-      const knownKeys = output.open.entries.keysByPrefix('rc');
-      lacked = await copyGroups({ ...context, signal: end.signal, source, output, hasTenants, knownKeys }, end);
+      const knownKeys = output.open.entries.keysByPrefix('rcb');
+      const mayPatch = answers.some((answer) => hasLevel(answer, FeatureLevel.backupPatches));
+      lacked = await copyGroups(
+        { ...context, signal: end.signal, source, output, hasTenants, knownKeys, mayPatch },
+        end,
+      );
       point = { head, hasTenants, access, revisions: moment.groups.map(({ revision }) => revision) };
     } catch (error) {
       const cause: unknown = end.signal.aborted ? end.signal.reason : error;

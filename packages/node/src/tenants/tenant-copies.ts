@@ -9,7 +9,7 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, reasonOf } from '@flotilla/errors/internal';
 import { backupParts } from '@flotilla/kv/internal/backup';
 import type { RestoreReport } from '@flotilla/machine';
-import { BACKUP_MAGIC, type RestoreProgress } from '@flotilla/protocol/internal';
+import { BACKUP_MAGIC, mailboxOf, type RestoreProgress } from '@flotilla/protocol/internal';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';
 import {
   checkTenantKey,
@@ -20,6 +20,7 @@ import {
   replaceTenant,
   restoreFromBackup,
   type SourceFile,
+  storedKeyOfTenant,
   tenantName,
   timerWarning,
 } from '@flotilla/tenants/internal';
@@ -125,7 +126,11 @@ export async function copyFileToTenant(
   const chunks =
     typeof from === 'string'
       ? gunzipped(chunksOf(path, options.signal), path)
-      : from.bytes({ tenant: wanted, onProgress });
+      : from.bytes({
+          prefixes: [storedKeyOfTenant(wanted), mailboxOf(storedKeyOfTenant(wanted))],
+          wantsPages: (each) => each.key === wanted,
+          onProgress,
+        });
   try {
     const found = await onFile('write', extracted, () =>
       withFile(extracted, 'wx', async (file) => {

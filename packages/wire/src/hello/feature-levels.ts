@@ -140,6 +140,8 @@ export const FeatureLevel = {
   rollouts: 11,
   /** The timer of a `done` may have as many bytes of arguments as any call. */
   largeResults: 11,
+  /** Automatic backups store the changed pairs of a range, in an index that release 0.10 cannot read. */
+  backupPatches: 11,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

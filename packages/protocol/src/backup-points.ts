@@ -6,7 +6,7 @@ export interface BucketKeys {
   readonly secretAccessKey: string;
   /** For temporary keys. */
   readonly sessionToken?: string | undefined;
-  /** Default: the region in the host name of AWS or Backblaze, `auto` for R2, and otherwise `us-east-1`. */
+  /** Default: the region in the host name of AWS, Backblaze or Scaleway, `auto` for R2, and otherwise `us-east-1`. */
   readonly region?: string | undefined;
 }
 
@@ -44,6 +44,8 @@ export interface BackupPoint {
   readonly lastCompleteMs: number | undefined;
   /** The local time zone, if `at` was a text that needed a zone and named none. */
   readonly assumedZone: string | undefined;
+  /** True if `at` has not come yet, so that the newest point was taken. Its zone may be wrong. */
+  readonly isAtInFuture: boolean;
 }
 
 /** How far a restore has come. */

@@ -8,6 +8,7 @@ import {
   fileAt,
   lastCompleteText,
   parseTime,
+  PATIENCE_MS,
   zonedText,
 } from '@flotilla/node/internal/server';
 import type { BackupAccess, BackupPoint, RestoreProgress } from '@flotilla/protocol/internal';
@@ -31,6 +32,8 @@ The keys of a bucket are read from ${BACKUP_VARIABLES.accessKeyId} and ${BACKUP_
 and if needed from ${BACKUP_VARIABLES.sessionToken} and ${BACKUP_VARIABLES.region}.
 Encrypted backups need ${BACKUP_VARIABLES.encryptionKey}.`;
 
+/** While a bucket fails, a warning is printed at this interval (ms). */
+const RETRY_WARNING_MS = 30_000;
 /** The command line has warned about the path already. */
 const SILENT_HOST: PathHost = { ...PATH_HOST, warn: () => undefined };
 
@@ -55,7 +58,20 @@ export async function openSource(
   // The search may fail because of the zone, so the zone is named first.
   if (at !== undefined && json !== true) explainTime(at);
   const choice = { at, cluster, ...accessFromEnvironment() };
-  return await choosePoint(location, choice, { signal: interruption(), client });
+  const onRetry = json === true ? undefined : retryWarnings();
+  const point = await choosePoint(location, choice, { signal: interruption(), client, onRetry });
+  if (point.facts.isAtInFuture)
+    warn(`--at is in the future (${timeText(parseTime(at, Date.now()).ms)}), so the newest point is taken`);
+  return point;
+}
+
+function retryWarnings(): (error: Error) => void {
+  let warnedAt = -Infinity;
+  return ({ message }) => {
+    if (performance.now() < warnedAt + RETRY_WARNING_MS) return;
+    warnedAt = performance.now();
+    warn(`${message}. Trying again for up to ${PATIENCE_MS / 60_000} minutes`);
+  };
 }
 
 function explainTime(at: string): void {
@@ -63,7 +79,6 @@ function explainTime(at: string): void {
   if (assumedZone !== undefined) {
     errorLine(`flotilla: --at names no time zone, so ${assumedZone} is assumed: ${timeText(ms, assumedZone)}`);
   }
-  if (ms > Date.now()) warn(`--at is in the future (${timeText(ms)}), so the newest point is taken`);
 }
 
 /** The time in UTC, and in another zone if one is given. */
@@ -86,7 +101,7 @@ export function pointJson(source: string | ChosenPoint): { readonly point?: obje
   return typeof source === 'string' ? {} : { point: factsJson(source.facts) };
 }
 
-function factsJson({ cluster, timeMs, isComplete, lastCompleteMs, assumedZone }: BackupPoint): object {
+function factsJson({ cluster, timeMs, isComplete, lastCompleteMs, assumedZone, isAtInFuture }: BackupPoint): object {
   const time = new Date(timeMs).toJSON();
   return {
     cluster,
@@ -95,6 +110,7 @@ function factsJson({ cluster, timeMs, isComplete, lastCompleteMs, assumedZone }:
     isComplete,
     lastCompleteMs: lastCompleteMs ?? null,
     assumedZone: assumedZone ?? null,
+    isAtInFuture,
   };
 }
 

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { BackupsOptions } from '@flotilla/node';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS, parseAllowedHosts, SpiffePolicy, SVID_RELOAD_MS } from '@flotilla/node/internal';
 import {
@@ -77,11 +78,16 @@ function backupsOf(
   dataFolder: string,
 ): ServerConfig['backups'] {
   const to = values.get('backupTo') as string | undefined;
-  const [everyMs, keepDays] = ['backupEveryMs', 'backupKeepDays'].map((name) => values.get(name) as number | undefined);
+  const options = {
+    everyMs: values.get('backupEveryMs'),
+    keepDays: values.get('backupKeepDays'),
+    serverSideEncryption: values.get('backupServerSideEncryption'),
+    kmsKeyId: values.get('backupKmsKeyId'),
+  } as Omit<BackupsOptions, 'to'>;
   if (to !== undefined)
-    return backupSettingsOf({ to, everyMs, keepDays, ...backupAccessFromEnvironment(environment) }, dataFolder);
-  if ((everyMs ?? keepDays) === undefined) return undefined;
-  throw invalidConfig('backupTo', 'is needed with backupEveryMs and backupKeepDays');
+    return backupSettingsOf({ to, ...options, ...backupAccessFromEnvironment(environment) }, dataFolder);
+  if (Object.values(options).every((value) => value === undefined)) return undefined;
+  throw invalidConfig('backupTo', 'is needed with the other settings of backups');
 }
 
 function bytes(key: string, value: number | undefined): number | undefined {

@@ -107,6 +107,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'the time between two points of the backups (default: 15 minutes)',
   },
   { name: 'backupKeepDays', kind: 'number', description: 'for how many days a point can be restored (default: 7)' },
+  {
+    name: 'backupServerSideEncryption',
+    kind: 'string',
+    description: 'asks the bucket to encrypt each object: AES256, aws:kms or aws:kms:dsse',
+  },
+  { name: 'backupKmsKeyId', kind: 'string', description: 'the key for aws:kms (default: the bucket chooses it)' },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },
   { name: 'tlsKey', kind: 'path', description: 'file of this node’s private key (PEM)' },

@@ -28,6 +28,8 @@ export interface ByteRange {
 export interface ObjectStore {
   /** The path or URL, for messages. */
   readonly name: string;
+  /** Whether an answer has shown that the store keeps deleted objects as versions. */
+  readonly keepsVersions?: boolean;
   /** Resolves once the object is durable. Nobody ever sees a part of it. */
   put(path: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
   /** Resolves to undefined if the object is missing. If it ends within the range or before it, fewer bytes come. */

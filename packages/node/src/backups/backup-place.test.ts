@@ -3,8 +3,10 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 import { type BackupAccess, backupAccessFromEnvironment, backupPlaceOf } from './backup-place.js';
-import { parseBucketAddress } from './bucket-address.js';
+import { backupSettingsOf, type BackupsOptions } from './backups-option.js';
+import { parseBucketAddress, regionOfHost } from './bucket-address.js';
 
+const PRIVATE_LINK = 'bucket.vpce-1a2b-3c4d.s3.eu-west-1.vpce.amazonaws.com';
 const credentials = { accessKeyId: 'id', secretAccessKey: 'hidden' };
 
 test.each([
@@ -13,8 +15,35 @@ test.each([
   ['https://s3.eu-west-1.amazonaws.com/bucket/a', 'https://s3.eu-west-1.amazonaws.com/bucket', ['a']],
   ['https://bucket.s3.eu-west-1.amazonaws.com/a', 'https://bucket.s3.eu-west-1.amazonaws.com', ['a']],
   ['https://bucket.s3.amazonaws.com', 'https://bucket.s3.amazonaws.com', []],
+  [`https://${PRIVATE_LINK}/shop/a`, `https://${PRIVATE_LINK}/shop`, ['a']],
+  [`https://shop.${PRIVATE_LINK}/a`, `https://shop.${PRIVATE_LINK}`, ['a']],
+  ['https://bucket.t3.storage.example', 'https://bucket.t3.storage.example', []],
 ])('%s is in the bucket %s', (url, bucketUrl, prefix) => {
   expect(parseBucketAddress(url)).toMatchObject({ bucketUrl, prefix });
+});
+
+test.each([
+  ['bucket.s3-eu-west-1.amazonaws.com', 'eu-west-1'],
+  ['s3.dualstack.ap-southeast-2.amazonaws.com', 'ap-southeast-2'],
+  ['bucket.s3-fips.us-gov-west-1.amazonaws.com', 'us-gov-west-1'],
+  ['bucket.s3.cn-north-1.amazonaws.com.cn', 'cn-north-1'],
+  ['logs-eu-west-1.s3.amazonaws.com', 'us-east-1'],
+  [PRIVATE_LINK, 'eu-west-1'],
+  ['bucket.s3.fr-par.scw.cloud', 'fr-par'],
+  ['s3.nl-ams.scw.cloud', 'nl-ams'],
+  ['s3.eu-west-1.example.com', undefined],
+])('the region of %s is %s', (host, region) => {
+  expect(regionOfHost(host)).toBe(region);
+});
+
+test.each<object>([
+  { serverSideEncryption: 'aes' },
+  { serverSideEncryption: 'AES256', kmsKeyId: 'alias/a' },
+  { serverSideEncryption: 'aws:kms', kmsKeyId: 'a\nb' },
+  { serverSideEncryption: 'AES256', to: 'folder' },
+])('the options %j are refused', (options) => {
+  const given = { to: 'https://s3.example.com/bucket', credentials, ...options } as BackupsOptions;
+  expect(() => backupSettingsOf(given, '')).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
 });
 
 test('a folder is a path or a file: URL, and a key loses the white space around it', () => {

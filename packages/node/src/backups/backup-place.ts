@@ -9,7 +9,7 @@ import { BACKUP_TOOLS } from './backup-tools.js';
 import { BACKUP_VARIABLES as VARIABLES } from './backup-variables.js';
 import { parseBucketAddress } from './bucket-address.js';
 import { checkedCredentials } from './bucket-credentials.js';
-import { BucketStore } from './bucket-store.js';
+import { type BucketOptions, BucketStore } from './bucket-store.js';
 import { FolderStore } from './folder-store.js';
 
 export type { BackupAccess };
@@ -36,6 +36,11 @@ export function backupPlaceOf(location: string | URL, access: BackupAccess, know
   const store = storeAt(location, credentials, known?.store);
   const knownKey = known?.store.name === store.name ? known.encryptionKey : undefined;
   return { store, tools: BACKUP_TOOLS, encryptionKey: encryptionKey ?? knownKey };
+}
+
+/** The same place with options that only a bucket has. */
+export function withBucketOptions(place: BackupPlace, options: BucketOptions): BackupPlace {
+  return place.store instanceof BucketStore ? { ...place, store: place.store.with(options) } : place;
 }
 
 /**

@@ -2,7 +2,7 @@ import { isAbsolute, relative, sep } from 'node:path';
 import { type BackupSettings, OUTPUT_LIMITS, retentionOf } from '@flotilla/backups/internal';
 import { knownOptions } from '@flotilla/cluster/internal';
 import { invalidConfig, isRecord } from '@flotilla/errors/internal';
-import { type BackupAccess, backupPlaceOf, isBucketLocation } from './backup-place.js';
+import { type BackupAccess, backupPlaceOf, isBucketLocation, withBucketOptions } from './backup-place.js';
 
 /** The option `backups`. Give all members the same. */
 export interface BackupsOptions extends BackupAccess {
@@ -15,7 +15,13 @@ export interface BackupsOptions extends BackupAccess {
   readonly everyMs?: number | undefined;
   /** For how many days a point can be restored (default 7; from 1 to 3,650). */
   readonly keepDays?: number | undefined;
+  /** Asks the bucket to encrypt each object, for a bucket whose policy demands that. It is independent of the key. */
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse' | undefined;
+  /** The id, ARN or alias of the key for `aws:kms` (default: the key that the bucket chooses). */
+  readonly kmsKeyId?: string | undefined;
 }
+
+const ENCRYPTIONS: readonly unknown[] = ['AES256', 'aws:kms', 'aws:kms:dsse'];
 
 const NUMBERS = {
   everyMs: { fallback: 15 * 60_000, least: 1_000, most: 7 * 86_400_000 },
@@ -32,9 +38,18 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
   const options = typeof given === 'string' || given instanceof URL ? { to: given } : given;
   if (!isRecord(options as unknown))
     throw invalidConfig('backups', 'must be a folder, or an object with the option to');
-  knownOptions('backups.', options, ['to', 'credentials', 'encryptionKey', ...Object.keys(NUMBERS)]);
+  knownOptions('backups.', options, [
+    'to',
+    'credentials',
+    'encryptionKey',
+    'serverSideEncryption',
+    'kmsKeyId',
+    ...Object.keys(NUMBERS),
+  ]);
   const { to, credentials, encryptionKey } = options;
-  const place = backupPlaceOf(to, { credentials, encryptionKey });
+  const place = withBucketOptions(backupPlaceOf(to, { credentials, encryptionKey }), {
+    putHeaders: putHeadersOf(options),
+  });
   if (!isBucketLocation(to) && dataFolder !== '' && isWithin(dataFolder, place.store.name))
     throw invalidConfig(
       'backups',
@@ -42,6 +57,22 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
     );
   const [everyMs, keepDays] = [numberOf(options, 'everyMs'), numberOf(options, 'keepDays')];
   return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS };
+}
+
+function putHeadersOf({ to, serverSideEncryption, kmsKeyId }: BackupsOptions): Record<string, string> {
+  if (kmsKeyId !== undefined && !String(serverSideEncryption).startsWith('aws:kms'))
+    throw invalidConfig('backups.kmsKeyId', 'needs the serverSideEncryption aws:kms or aws:kms:dsse');
+  if (kmsKeyId !== undefined && (typeof kmsKeyId !== 'string' || !/^[!-~]{1,2048}$/.test(kmsKeyId)))
+    throw invalidConfig('backups.kmsKeyId', 'must be a text of 1 to 2048 ASCII characters without spaces');
+  if (serverSideEncryption === undefined) return {};
+  if (!ENCRYPTIONS.includes(serverSideEncryption))
+    throw invalidConfig('backups.serverSideEncryption', `must be one of ${ENCRYPTIONS.join(', ')}`);
+  if (!isBucketLocation(to))
+    throw invalidConfig('backups.serverSideEncryption', 'needs a bucket. To encrypt a folder, give encryptionKey');
+  return {
+    'x-amz-server-side-encryption': serverSideEncryption,
+    ...(kmsKeyId !== undefined && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKeyId }),
+  };
 }
 
 function numberOf(options: BackupsOptions, name: keyof typeof NUMBERS): number {

@@ -1,23 +1,38 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 
-/** Where in which bucket the backups are. */
-export interface BucketAddress {
+/** One way to read a URL. The URLs of objects are the same in each, and only those of listings differ. */
+export interface BucketForm {
   /** The URL of the bucket itself, without a slash at its end. */
   readonly bucketUrl: string;
   /** The folders above the backups. */
   readonly prefix: readonly string[];
-  /** The URL with the prefix, for messages. */
-  readonly name: string;
 }
 
-/** Hosts that begin with the name of a bucket. For any other host, the path begins with that name. */
+/** Where in which bucket the backups are. */
+export interface BucketAddress extends BucketForm {
+  /** The URL with the prefix, for messages. */
+  readonly name: string;
+  /** The form with the bucket in the host name, if only the server can tell which form is right. */
+  readonly otherForm: BucketForm | undefined;
+}
+
+/** Hosts that are known to begin with the name of a bucket. */
 const VIRTUAL_HOSTS: readonly RegExp[] = [
-  /.\.s3([.-][a-z\d-]+){0,3}\.(amazonaws\.com(\.cn)?|backblazeb2\.com|wasabisys\.com|scw\.cloud)$/,
+  /.\.bucket\.vpce-[a-z\d-]+\.s3\.[a-z\d-]+\.vpce\.amazonaws\.com(\.cn)?$/,
+  /.\.s3([.-](?!vpce\.)[a-z\d-]+){0,3}\.(amazonaws\.com(\.cn)?|backblazeb2\.com|wasabisys\.com|scw\.cloud)$/,
   /.\.[\da-f]{32}(\.[a-z]+)?\.r2\.cloudflarestorage\.com$/,
   /.\.[a-z\d]+\.(digitaloceanspaces|your-objectstorage)\.com$/,
   /.\.storage\.googleapis\.com$/,
 ];
-const FORM = 'https://HOST/BUCKET/PREFIX, or for AWS https://BUCKET.s3.REGION.amazonaws.com/PREFIX';
+/** Hosts that cannot begin with the name of a bucket, unless they are among those above. */
+const PLAIN_HOST = /^[\d.]+$|^[^.]+$|\.(amazonaws\.com(\.cn)?|cloudflarestorage\.com)$/;
+/** Without a path, a host must look like a bucket in front of the host of a service. */
+const BUCKET_AND_SERVICE = /^(?!s3[.-])([^.]+\.){3}/;
+const REGIONS: readonly RegExp[] = [
+  /[.-]([a-z]{2}(?:-gov)?-[a-z]+-\d+)(?:\.vpce)?\.amazonaws\.com(?:\.cn)?$/,
+  /(?:^|\.)s3\.([a-z\d-]+)\.scw\.cloud$/,
+];
+export const URL_FORMS = 'https://HOST/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX';
 
 /**
  * Reads the URL of a bucket. No error repeats the URL, which may have a secret in it.
@@ -29,17 +44,25 @@ export function parseBucketAddress(text: string): BucketAddress {
   if (/[@?#]/.test(text)) {
     throw refuse('must not have a user, a password, a query or a fragment. Give the keys as credentials');
   }
-  if (!/^https?:\/\/[^/]/i.test(text) || !URL.canParse(text)) throw refuse(`must have the form ${FORM}`);
+  if (!/^https?:\/\/[^/]/i.test(text) || !URL.canParse(text)) throw refuse(`must have the form ${URL_FORMS}`);
   const { origin, hostname, pathname } = new URL(text);
   const parts = pathname.split('/').filter((part) => part !== '');
   if (!parts.every((part) => /^[\w.=-]+$/.test(part))) {
     throw refuse('may have only letters, digits and the characters . _ = - / in its path');
   }
-  const bucketParts = VIRTUAL_HOSTS.some((host) => host.test(hostname)) ? 0 : 1;
-  if (parts.length < bucketParts) throw refuse(`does not name a bucket. Write ${FORM}`);
-  return {
-    bucketUrl: [origin, ...parts.slice(0, bucketParts)].join('/'),
-    prefix: parts.slice(bucketParts),
-    name: [origin, ...parts].join('/'),
-  };
+  const name = [origin, ...parts].join('/');
+  const inHost: BucketForm = { bucketUrl: origin, prefix: parts };
+  const isPlain = PLAIN_HOST.test(hostname);
+  const [bucket, ...prefix] = parts;
+  const isVirtual = VIRTUAL_HOSTS.some((host) => host.test(hostname));
+  if (isVirtual || (bucket === undefined && !isPlain && BUCKET_AND_SERVICE.test(hostname)))
+    return { ...inHost, name, otherForm: undefined };
+  if (bucket === undefined) throw refuse(`does not name a bucket, or lacks a prefix. Write ${URL_FORMS}`);
+  return { bucketUrl: `${origin}/${bucket}`, prefix, name, otherForm: isPlain ? undefined : inHost };
+}
+
+/** The region in a host name of AWS or Scaleway. The signer itself knows those of Backblaze and R2. */
+export function regionOfHost(hostname: string): string | undefined {
+  const region = REGIONS.map((pattern) => pattern.exec(hostname)?.[1]).find((found) => found !== undefined);
+  return region ?? (hostname.endsWith('.amazonaws.com') ? 'us-east-1' : undefined);
 }

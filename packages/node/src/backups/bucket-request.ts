@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto';
 import type { ByteRange } from '@flotilla/backups/internal';
 import { concat } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { isError, timedOut, unexpectedResponse, unreachable } from '@flotilla/errors/internal';
 import type { BucketCredentials, BucketKeys } from '@flotilla/protocol/internal';
 import { delay, type Runtime, turn, withDeadline } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import { AwsV4Signer } from 'aws4fetch';
 import { denoHere, notPermitted } from '../deno/deno.js';
+import { regionOfHost } from './bucket-address.js';
 import { currentKeys } from './bucket-credentials.js';
 import { harmless, isPassing, type Refusal, refusalError } from './bucket-errors.js';
 import { textOf } from './bucket-xml.js';
@@ -23,6 +24,15 @@ export interface BucketRequest {
   readonly range?: ByteRange | undefined;
   /** The answer is cut after so many bytes. */
   readonly bytesMax?: number;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Makes a reader outlast an outage, since a restore that fails must download everything again. */
+export interface Patience {
+  /** Until then, only a server that asks to slow down is waited for: any other failure may be a wrong URL. */
+  readonly hasAnswered: boolean;
+  /** Called before each attempt that a writer would no longer make. */
+  readonly onRetry: (error: FlotillaError) => void;
 }
 
 export interface BucketAnswer {
@@ -32,7 +42,9 @@ export interface BucketAnswer {
 }
 
 const ATTEMPTS = 4;
-const BACKOFF: Backoff = { firstMs: 250, maxMs: 2000 };
+const BACKOFF: Backoff = { firstMs: 250, maxMs: 6000 };
+/** A reader retries one request for so long (ms). */
+export const PATIENCE_MS: number = 15 * 60_000;
 const ERROR_BYTES_MAX = 65_536;
 /** A download times out if so many bytes take longer than `CALL_MS`. */
 const PROGRESS_BYTES = 65_536;
@@ -45,19 +57,27 @@ export async function sendToBucket(
   credentials: BucketCredentials,
   runtime: Runtime,
   signal: AbortSignal,
+  patience?: Patience,
 ): Promise<BucketAnswer> {
   requireNetPermission(new URL(request.url));
   try {
     const headers = await headersOf(request, runtime, signal);
     const expired = (): Error => timedOut('the function in credentials', CALL_MS);
+    const startedAt = runtime.now();
     for (let attempt = 1; ; attempt++) {
       const keys = await withDeadline(runtime, { ms: CALL_MS, signal, expired }, () => currentKeys(credentials));
       const result = await exchange(request, headers, keys, runtime, signal).catch((error: unknown) => {
-        const isNetwork = isFlotillaError(error, 'Unreachable') || isFlotillaError(error, 'Timeout');
-        if (!isNetwork || attempt === ATTEMPTS) throw error;
+        if (isFlotillaError(error, 'Unreachable') || isFlotillaError(error, 'Timeout')) return error;
+        throw error;
       });
-      if (result !== undefined && 'bytes' in result) return result;
-      if (result !== undefined && (!isPassing(result) || attempt === ATTEMPTS)) throw refusalError(result, keys);
+      if ('bytes' in result) return result;
+      const [error, status] = 'status' in result ? [refusalError(result, keys), result.status] : [result, 0];
+      if ('status' in result && !isPassing(result)) throw error;
+      if (attempt >= ATTEMPTS) {
+        const mayEnd = patience?.hasAnswered === true || status === 503 || status === 429;
+        if (patience === undefined || !mayEnd || signal.aborted || runtime.now() > startedAt + PATIENCE_MS) throw error;
+        patience.onRetry(error);
+      }
       await delay(runtime, backoffMs(BACKOFF, attempt) * (0.5 + runtime.random()), signal);
     }
   } catch (error) {
@@ -74,7 +94,7 @@ function requireNetPermission({ hostname, port, protocol }: URL): void {
 
 /** Some servers check only the MD5 of a body, and others only its SHA-256. */
 async function headersOf(
-  { body, range }: BucketRequest,
+  { body, range, headers }: BucketRequest,
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<Record<string, string>> {
@@ -85,6 +105,7 @@ async function headersOf(
     for (const hash of [md5, sha256]) hash.update(body.subarray(at, at + HASH_STEP_BYTES));
   }
   return {
+    ...headers,
     'x-amz-content-sha256': sha256.digest('hex'),
     ...(body && { 'content-md5': md5.digest('base64'), 'content-type': 'application/octet-stream' }),
     ...(range && { range: `bytes=${range.offset}-${range.offset + range.length - 1}` }),
@@ -112,12 +133,11 @@ async function exchange(
     const { status, headers } = response;
     const read = (offset: number, length: number): Promise<Uint8Array> =>
       readBody(response, name, { offset, length }, (step) => within(CALL_MS, step));
-    if (status === 206) {
-      if (headers.get('content-range')?.startsWith(`bytes ${range?.offset}-`) !== true) {
-        throw unexpectedResponse(name, `${method} ${name} was answered with another range of bytes than it asked for`);
-      }
-      return { headers, bytes: await read(0, range?.length ?? 0) };
-    }
+    // Some servers, such as rclone's, send a range with status 200.
+    const first = response.ok ? /^bytes (\d+)-/.exec(headers.get('content-range') ?? '')?.[1] : undefined;
+    if (range !== undefined && Number(first) === range.offset) return { headers, bytes: await read(0, range.length) };
+    if (status === 206 || Number(first) > 0)
+      throw unexpectedResponse(name, `${method} ${name} was answered with another range of bytes than it asked for`);
     // A server that ignores the range sends the whole object.
     if (response.ok) return { headers, bytes: await read(range?.offset ?? 0, range?.length ?? bytesMax) };
     const text = new TextDecoder().decode(await read(0, ERROR_BYTES_MAX));
@@ -140,7 +160,7 @@ async function signed(
   headers: Record<string, string>,
   keys: BucketKeys,
 ): Promise<Headers> {
-  const { accessKeyId, secretAccessKey, sessionToken = '', region = '' } = keys;
+  const { accessKeyId, secretAccessKey, sessionToken = '', region = regionOfHost(new URL(url).hostname) ?? '' } = keys;
   const options = { method, url, headers, accessKeyId, secretAccessKey, sessionToken, region, service: 's3' };
   return (await new AwsV4Signer(options).sign()).headers;
 }

@@ -9,6 +9,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { MOCK_KEYS, type MockBucket, mockBucket, refusal } from '../../test/mock-bucket.js';
 import { backupPlaceOf } from './backup-place.js';
+import { backupSettingsOf } from './backups-option.js';
 import { parseBucketAddress } from './bucket-address.js';
 import { BucketStore } from './bucket-store.js';
 
@@ -24,14 +25,19 @@ function folderStore(): ObjectStore {
 /** Skips the waits between attempts. `expire` fires the time limits. */
 async function bucketStore(
   credentials: BucketCredentials = MOCK_KEYS,
-): Promise<{ store: ObjectStore; bucket: MockBucket; expire: () => void }> {
+): Promise<{ store: BucketStore; bucket: MockBucket; expire: () => void }> {
   const bucket = await mockBucket();
   onTestFinished(async () => bucket[Symbol.asyncDispose]());
   const limits = new Set<() => void>();
+  let skippedMs = 0;
   const runtime: Runtime = {
     ...systemRuntime,
+    now: () => skippedMs,
     setTimer(ms, callback) {
-      if (ms < 10_000) return systemRuntime.setTimer(0, callback);
+      if (ms < 10_000) {
+        skippedMs += ms;
+        return systemRuntime.setTimer(0, callback);
+      }
       limits.add(callback);
       return { cancel: () => void limits.delete(callback) };
     },
@@ -144,6 +150,85 @@ test('a range is cut from the whole object if the server ignores it, and another
   );
   expect(await store.get('a', signal, range)).toEqual(BYTES.slice(100_000, 100_003));
   await expect(store.get('a', signal, range)).rejects.toMatchObject({ code: 'UnexpectedResponse' });
+});
+
+test('a range that comes with status 200 is not cut again', async () => {
+  const { store, bucket } = await bucketStore();
+  const answer: MockBucket['faults'][number] = (response) =>
+    response.writeHead(200, { 'content-range': 'bytes 2-4/9' }).end(Uint8Array.of(2, 3, 4));
+  bucket.faults.push(answer, answer);
+  expect(await store.get('a', signal, { offset: 2, length: 3 })).toEqual(Uint8Array.of(2, 3, 4));
+  await expect(store.get('a', signal, { offset: 1, length: 3 })).rejects.toMatchObject({ code: 'UnexpectedResponse' });
+});
+
+test.each([
+  ['get', 403, 'InvalidObjectState', '', 'StorageFailed', 'archive'],
+  ['get', 403, 'AccessDenied', 'not authorized to perform: kms:Decrypt', 'PermissionDenied', 'KMS key'],
+  ['get', 403, 'VirtualHostDomainRequired', '', 'InvalidConfig', 'BUCKET.HOST'],
+  ['put', 403, 'AccessDenied', 'Access Denied', 'PermissionDenied', 'serverSideEncryption'],
+  ['put', 400, 'InvalidRequest', 'Server side encryption is required', 'InvalidConfig', 'serverSideEncryption'],
+  ['delete', 400, 'InvalidRequest', 'Object is WORM protected', 'PermissionDenied', 'keepDays'],
+  ['delete', 409, 'ObjectLockedByBucketPolicy', '', 'PermissionDenied', 'keepDays'],
+] as const)('a %s that gets %i %s "%s" is %s, and names the %s', async (call, status, told, text, code, cause) => {
+  const { store, bucket } = await bucketStore();
+  bucket.faults.push(refusal(status, told, `<Message>${text}</Message>`));
+  const result = call === 'put' ? store.put('a', BYTES, signal) : store[call]('a', signal);
+  await expect(result).rejects.toMatchObject({ code, message: expect.stringContaining(cause) as string });
+});
+
+test('uploads ask for server-side encryption with signed headers, and other requests do not', async () => {
+  const { bucket } = await bucketStore();
+  const options = { to: bucket.url, credentials: MOCK_KEYS, serverSideEncryption: 'aws:kms', kmsKeyId: 'a/b' } as const;
+  const { store } = backupSettingsOf(options, '').place;
+  await store.put('a', BYTES, signal);
+  await store.get('a', signal);
+  expect(bucket.requests[0]?.headers).toMatchObject({
+    authorization: expect.stringContaining(';x-amz-server-side-encryption;') as string,
+    'x-amz-server-side-encryption': 'aws:kms',
+    'x-amz-server-side-encryption-aws-kms-key-id': 'a/b',
+  });
+  expect(bucket.requests[1]?.headers).not.toHaveProperty('x-amz-server-side-encryption');
+});
+
+test('a reader outlasts minutes of 503, but neither an endless outage nor a server that never worked', async () => {
+  const { store, bucket } = await bucketStore();
+  const codes = new Set<string>();
+  const reader = store.with({ onRetry: ({ code }) => codes.add(code) });
+  const fail = (times: number, status: number) => bucket.faults.push(...Array(times).fill(refusal(status, 'Busy')));
+  fail(4, 502);
+  await expect(reader.get('a', signal)).rejects.toMatchObject({ code: 'StorageFailed' });
+  for (const status of [503, 502]) {
+    fail(60, status);
+    expect(await reader.get('a', signal)).toBeUndefined();
+  }
+  expect([...codes]).toEqual(['StorageFailed']);
+  fail(400, 503);
+  await expect(reader.get('a', signal)).rejects.toMatchObject({ code: 'StorageFailed' });
+});
+
+test.each<[string, MockBucket['faults'][number]]>([
+  ['takes the path for a key', refusal(404, 'NoSuchKey')],
+  ['denies that key', refusal(403, 'AccessDenied')],
+  ['ignores the path', (response) => response.end('<ListBucketResult><Name>127</Name></ListBucketResult>')],
+])('the bucket is found in the host name of a server that %s', async (_, fault) => {
+  const { bucket } = await bucketStore();
+  const address = parseBucketAddress(bucket.url);
+  const otherForm = { bucketUrl: new URL(bucket.url).origin, prefix: ['bucket', 'shop'] };
+  const store = new BucketStore({ ...address, otherForm }, MOCK_KEYS, systemRuntime);
+  bucket.faults.push(fault);
+  for (let times = 0; times < 2; times++) await store.list('', signal);
+  const inHost = '/?list-type=2&delimiter=%2F&prefix=bucket%2Fshop%2F';
+  expect(bucket.requests.slice(1).map(({ url }) => url)).toEqual([inHost, inHost]);
+});
+
+test('an answer with the id of a version shows that the bucket keeps versions', async () => {
+  const { store, bucket } = await bucketStore();
+  for (const id of ['null', '3HL4kqtJ']) {
+    expect(store.keepsVersions).toBe(false);
+    bucket.faults.push((response) => response.writeHead(200, { 'x-amz-version-id': id }).end());
+    await store.get('a', signal);
+  }
+  expect(store.keepsVersions).toBe(true);
 });
 
 test('a broken, a cut and a stalled answer are retried', async () => {

@@ -28,9 +28,13 @@ export function momentsAt(wallMs: number, zone: string | number): number[] {
   return [...candidates].filter((ms) => wallClockAt(ms, zone) === wallMs).toSorted((a, b) => a - b);
 }
 
-/** Such as `2027-01-03 15:04:00 Europe/Berlin`. */
+/** Such as `2027-01-03 15:04:00.250 Europe/Berlin`. It has an offset where the zone would not be read as this moment. */
 export function zonedText(ms: number, zone: string): string {
-  return `${new Date(wallClockAt(ms, zone)).toJSON().slice(0, 19).replace('T', ' ')} ${zone}`;
+  const wallMs = wallClockAt(ms, zone);
+  const minutes = (wallMs - ms) / 60_000;
+  const offset = (minutes < 0 ? '-' : '+') + new Date(Math.abs(wallMs - ms)).toJSON().slice(11, 16);
+  const isClear = zone.includes('/') && momentsAt(wallMs, zone).length === 1;
+  return `${new Date(wallMs).toJSON().slice(0, -1).replace('T', ' ')} ${isClear ? zone : offset}`;
 }
 
 function offsetAt(ms: number, zone: string | number): number {

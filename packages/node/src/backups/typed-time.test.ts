@@ -24,7 +24,24 @@ test.each<[unknown, string]>([
   ['2h ago', '2027-01-04T07:30Z'],
   ['1h30m ago', '2027-01-04T08:00Z'],
   ['An hour ago', '2027-01-04T08:30Z'],
+  ['1H30M ago', '2027-01-04T08:00Z'],
+  ['5 MINUTES AGO', '2027-01-04T09:25Z'],
   ['now', '2027-01-04T09:30Z'],
+  ['Sun Jan  3 14:04:05 UTC 2027', '2027-01-03T14:04:05Z'],
+  ['Sun Jan  3 02:04:05 PM CET 2027', '2027-01-03T13:04:05Z'],
+  ['Sun 03 Jan 2027 02:04:05 PM EST', '2027-01-03T19:04:05Z'],
+  ['Sun  3 Jan 14:04:05 -03 2027', '2027-01-03T17:04:05Z'],
+  ['Sun, 03 Jan 2027 14:04:05 GMT', '2027-01-03T14:04:05Z'],
+  ['Sunday, 03-Jan-27 14:04:05 GMT', '2027-01-03T14:04:05Z'],
+  ['Sun, 3 Jan 2027 14:04:05 +0100', '2027-01-03T13:04:05Z'],
+  ['Sun Jan 03 2027 14:04:05 GMT+0100 (Central European Standard Time)', '2027-01-03T13:04:05Z'],
+  ['2027-01-03T14:04:05.678Z (2027-01-03 15:04:05.678 Europe/Berlin),', '2027-01-03T14:04:05.678Z'],
+  ['20270103T140405678Z', '2027-01-03T14:04:05.678Z'],
+  ['1799055000', '2027-01-04T09:30Z'],
+  ['@1799055000.007', '2027-01-04T09:30:00.007Z'],
+  ['1799055000123', '2027-01-04T09:30:00.123Z'],
+  ['14:05 UTC yesterday', '2027-01-03T14:05Z'],
+  ['14:05 yesterday Asia/Tokyo', '2027-01-03T05:05Z'],
   [NOW, '2027-01-04T09:30Z'],
   [new Date(NOW), '2027-01-04T09:30Z'],
 ])('%j is %s in any zone', (given, expected) => {
@@ -41,6 +58,12 @@ test.each([
   ['12 AM', '2027-01-03T23:00Z'],
   ['yesterday 14:04', '2027-01-03T13:04Z'],
   ['Yesterday at 12:00 pm', '2027-01-03T11:00Z'],
+  ['14:05 yesterday', '2027-01-03T13:05Z'],
+  ['2:05 pm on 3 January 2027', '2027-01-03T13:05Z'],
+  ['2027/01/03', '2027-01-02T23:00Z'],
+  ['2027/1/3 14:04', '2027-01-03T13:04Z'],
+  ['3 Jan 2027', '2027-01-02T23:00Z'],
+  ['January 3rd, 2027 at 2:04 PM', '2027-01-03T13:04Z'],
   ['today', '2027-01-03T23:00Z'],
   ['2026-10-25 02:30', '2026-10-25T00:30Z'],
 ])('%j is %s in the local zone, which is named', (given, expected) => {
@@ -50,7 +73,14 @@ test.each([
 test.each<unknown>([
   '',
   '14',
-  '1799055000',
+  '20270103',
+  '1M ago',
+  '1 M ago',
+  'Mon, 03 Jan 2027 14:04:05 GMT',
+  '31 Feb 2027',
+  '3 Jam 2027',
+  '3 Jan 27',
+  'Sun Jan 3 14:04:05 CST 2027',
   '03/01/2027',
   '3.1.27 14:04',
   '03-01-2027',
@@ -87,14 +117,26 @@ test('a time of day alone is the last such time, also in the repeated hour', () 
   expect(parseTime('02:45', Date.parse('2026-10-25T01:10Z'), ZONE).ms).toBe(Date.parse('2026-10-25T00:45Z'));
 });
 
-test('a printed time is read as the same moment, or as the earlier moment of a repeated hour', () => {
-  const zones = fc.constantFrom(...Intl.supportedValuesOf('timeZone').filter((zone) => zone.includes('/')));
+test('in UTC, a time of day that may be a past one of a zone further east is refused', () => {
+  const now = Date.parse('2027-01-04T13:20Z');
+  expect(() => parseTime('14:04', now, 'UTC')).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
+  expect(parseTime('13:04', now, 'UTC').ms).toBe(Date.parse('2027-01-04T13:04Z'));
+  expect(parseTime('23:50', Date.parse('2027-01-04T00:10Z'), 'UTC').ms).toBe(Date.parse('2027-01-03T23:50Z'));
+});
+
+test('the zone of this computer decides what an ambiguous abbreviation means', () => {
+  const hourIn = (zone: string) => new Date(parseTime('Sun Jan 3 14:00:00 CST 2027', NOW, zone).ms).getUTCHours();
+  expect(['America/Chicago', 'Asia/Shanghai'].map(hourIn)).toEqual([20, 6]);
+});
+
+test('a printed time is read as the same moment, also in a repeated hour', () => {
+  const zones = fc.constantFrom('EST5EDT', ...Intl.supportedValuesOf('timeZone'));
+  const repeated = ['2026-10-25T00:30:00.001Z', '2026-10-25T01:30:00.001Z'].map((text) => Date.parse(text));
   fc.assert(
-    fc.property(fc.integer({ min: 1e9, max: 2e9 }), zones, (seconds, zone) => {
-      const text = zonedText(seconds * 1000, zone);
-      const { ms } = parseTime(text, NOW);
-      return ms <= seconds * 1000 && zonedText(ms, zone) === text;
+    fc.property(fc.integer({ min: 1e12, max: 2e12 }), zones, (ms, zone) => {
+      return [zonedText(ms, zone), String(ms), String(ms / 1000)].every((text) => parseTime(text, NOW).ms === ms);
     }),
+    { examples: repeated.map((ms): [number, string] => [ms, ZONE]) },
   );
 });
 
@@ -115,6 +157,11 @@ test('any text gives a time or InvalidArgument', () => {
     'h',
     ' ago',
     'today',
+    'Jan',
+    'Sun, ',
+    '2027',
+    '/',
+    '@',
     ZONE,
   ];
   const texts = fc.array(fc.oneof({ arbitrary: fc.constantFrom(...words), weight: 9 }, fc.string()), { maxLength: 6 });

@@ -1,6 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { inStandardOrder } from './time-spellings.js';
 import { DAY_MS, isTimeZone, localZone, momentsAt, wallClockAt } from './time-zones.js';
+import { offsetOfAbbreviation } from './zone-abbreviations.js';
 
 /** A time that a person has given. */
 export interface TypedTime {
@@ -12,6 +14,8 @@ export interface TypedTime {
 
 const CHARACTERS_MAX = 100;
 const MS_MAX = Date.UTC(10_000, 0) - 1;
+/** No zone is further ahead of UTC. */
+const OFFSET_MS_MAX = 14 * 3_600_000;
 const EXAMPLES =
   'Write it as 2027-01-03T14:04Z, "2027-01-03 14:04 Europe/Berlin", "yesterday 14:04" or "10 minutes ago"';
 
@@ -51,20 +55,35 @@ function msOf(given: unknown): number {
 
 function parseText(given: string, nowMs: number, local: string | undefined): TypedTime {
   if (given.length > CHARACTERS_MAX) throw refusal(given, `has more than ${CHARACTERS_MAX} characters`);
-  const text = given.trim().replaceAll(/\s+/g, ' ');
+  const text = given
+    .trim()
+    .replaceAll(/\s+/g, ' ')
+    .replace(/(?<=\S)[.,;]$/, '');
   if (/^now$/i.test(text)) return { ms: nowMs };
   if (/. ago$/i.test(text)) return { ms: nowMs - durationOf(text) };
+  if (/^(@\d{1,10}|\d{9,10})(\.\d+)?$/.test(text)) return { ms: Math.round(Number(text.replace('@', '')) * 1e6) / 1e3 };
+  if (/^\d{13}$/.test(text)) return { ms: Number(text) };
   if (/^\d\d?([./-])\d\d?\1\d/.test(text))
     throw refusal(given, 'may have the day or the month first. Write YEAR-MONTH-DAY');
-  const fields: Fields = DAY_AND_CLOCK.exec(text)?.groups ?? {};
+  const standard = inStandardOrder(text);
+  if (standard === undefined) throw refusal(given, 'names a weekday that is not that of its day');
+  const fields: Fields = DAY_AND_CLOCK.exec(standard)?.groups ?? {};
   if (fields['day'] === undefined && fields['hour'] === undefined) throw refusal(given, `is not a time. ${EXAMPLES}`);
-  if (fields['zone'] !== undefined) return { ms: momentOf(text, fields, zoneOf(text, fields['zone']), nowMs) };
+  if (fields['zone'] !== undefined) return { ms: momentOf(text, fields, zoneOf(text, fields['zone'], local), nowMs) };
   if (local === undefined)
     throw refusal(given, 'needs a zone, such as UTC, since the zone of this computer is unknown');
-  return { ms: momentOf(text, fields, local, nowMs), assumedZone: local };
+  const ms = momentOf(text, fields, local, nowMs);
+  // Servers run in UTC, and their operators do not. East of UTC, a time of a few minutes ago would mean yesterday.
+  const isYesterday = fields['day'] === undefined && ms < nowMs - (nowMs % DAY_MS);
+  if (local === 'UTC' && isYesterday && ms + DAY_MS <= nowMs + OFFSET_MS_MAX) {
+    const advice = `Add your zone, as in "${text} Europe/Berlin", or write "yesterday ${text}"`;
+    throw refusal(given, `has not come yet today in UTC, the zone of this computer. ${advice}`);
+  }
+  return { ms, assumedZone: local };
 }
 
 function durationOf(text: string): number {
+  if (/^[\d.]+ ?M(?![a-zA-Z])/.test(text)) throw refusal(text, 'may count months or minutes. Write minutes or days');
   let ms = 0;
   const amounts = text.toLowerCase().slice(0, -' ago'.length);
   const rest = amounts.replaceAll(AMOUNT, (_, count: string, word: string) => {
@@ -75,12 +94,14 @@ function durationOf(text: string): number {
   throw refusal(text, 'must count seconds, minutes, hours, days or weeks, as "10 minutes ago" does');
 }
 
-/** The name of a zone, or a fixed offset in ms. Abbreviations are refused: IST is used in three countries. */
-function zoneOf(text: string, name: string): string | number {
+/** The name of a zone, or a fixed offset in ms. */
+function zoneOf(text: string, name: string, local: string | undefined): string | number {
   if (/^(z|utc|gmt)$/i.test(name)) return 0;
   const [, sign, hours, minutes = 0] = OFFSET.exec(name) ?? [];
   if (Number(hours) <= 14) return Number(`${sign}1`) * (Number(hours) * 60 + Number(minutes)) * 60_000;
   if (name.includes('/') && isTimeZone(name)) return name;
+  const offsetMs = offsetOfAbbreviation(name, local);
+  if (offsetMs !== undefined) return offsetMs;
   throw refusal(text, 'must end with UTC, an offset such as +01:00, a zone such as Europe/Berlin, or no zone');
 }
 

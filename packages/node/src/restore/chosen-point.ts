@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { type BackupPlace, openPoint, readRecord, type RestorePoint } from '@flotilla/backups/internal';
 import type { FlotillaClient } from '@flotilla/client';
-import type { Rule } from '@flotilla/errors';
+import type { FlotillaError, Rule } from '@flotilla/errors';
 import { check, invalidArgument } from '@flotilla/errors/internal';
 import type { BackupPoint, PointChoice } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf } from '@flotilla/storage-node/internal';
-import { backupPlaceOf, isBucketLocation, pathOfLocation } from '../backups/backup-place.js';
+import { backupPlaceOf, isBucketLocation, pathOfLocation, withBucketOptions } from '../backups/backup-place.js';
 import { parseTime } from '../backups/typed-time.js';
 import { isNotCapable } from '../deno/deno.js';
 import type { PathHost } from '../files/parse-path.js';
@@ -29,6 +29,8 @@ export interface PointContext {
   readonly client?: FlotillaClient | undefined;
   /** The place of this member's own backups. Its secrets are the default if the location is the same. */
   readonly ownPlace?: BackupPlace | undefined;
+  /** Called while a bucket fails, and its requests are retried. */
+  readonly onRetry?: ((error: FlotillaError) => void) | undefined;
 }
 
 export const POINT_OPTION_NAMES: readonly string[] = ['at', 'cluster', 'credentials', 'encryptionKey'];
@@ -73,18 +75,20 @@ export async function fileAt(
 export async function choosePoint(
   location: string | URL,
   { at, cluster, credentials, encryptionKey }: PointChoice,
-  { signal = new AbortController().signal, client, ownPlace }: PointContext,
+  { signal = new AbortController().signal, client, ownPlace, onRetry = () => undefined }: PointContext,
 ): Promise<ChosenPoint> {
   const nowMs = systemRuntime.wallClock();
   const time = at === undefined ? undefined : parseTime(at, nowMs);
   if (cluster !== undefined) check('cluster', cluster, CLUSTER);
-  const place = backupPlaceOf(location, { credentials, encryptionKey }, ownPlace);
+  const place = withBucketOptions(backupPlaceOf(location, { credentials, encryptionKey }, ownPlace), { onRetry });
   const own = client && (await readRecord(client, signal));
   const point = await openPoint(place, { atMs: time?.ms, cluster, own, nowMs, signal });
   const { timeMs, isComplete, lastCompleteMs } = point;
+  // The clock of the writer may be ahead of this one.
+  const isAtInFuture = time !== undefined && time.ms > nowMs && time.ms !== timeMs;
   return {
     name: `${place.store.name} at ${new Date(timeMs).toJSON()}`,
-    facts: { cluster: point.cluster, timeMs, isComplete, lastCompleteMs, assumedZone: time?.assumedZone },
+    facts: { cluster: point.cluster, timeMs, isComplete, lastCompleteMs, assumedZone: time?.assumedZone, isAtInFuture },
     isInBucket: isBucketLocation(location),
     bytes: (options) => point.bytes(options),
   };

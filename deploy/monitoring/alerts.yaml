@@ -46,7 +46,7 @@ groups:
           summary: 'A tenant of {{ $labels.job }} has the problem {{ $labels.kind }}'
           description: All calls of that tenant fail. "flotilla status" names it. Mend the migration, or restore the tenant from a backup.
       - alert: FlotillaBackupProblem
-        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"backup_failing|backup_overdue|backup_not_shared"}) > 0
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"backup_.*"}) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -74,7 +74,7 @@ groups:
       - alert: FlotillaClusterWarning
         expr: >-
           max by (job, kind) (flotilla_cluster_problems{severity="warning",
-          kind!~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ|backup_failing|backup_overdue|backup_not_shared"}) > 0
+          kind!~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ|backup_.*"}) > 0
         for: 1h
         labels: { severity: info }
         annotations:

@@ -83,6 +83,7 @@ export type {
   PublicTokenKey,
   RebalanceReport,
   ErasureReport,
+  OlderCopy,
   TakenPoint,
   RepairReport,
   SplitReport,

@@ -84,6 +84,7 @@ export type {
   MigrationReport,
   RebalanceReport,
   ErasureReport,
+  OlderCopy,
   TakenPoint,
   RepairReport,
   SortOrder,

@@ -162,7 +162,8 @@ test('a backup that lacks a tenant is no success', async () => {
   for (const pack of objects('*/*/packs/*')) rmSync(pack);
   const events = await nextRun('backup.incomplete');
   expect(events.map(({ event }) => event)).toContain('backup.series_abandoned');
-  expect((await problems()).map(({ kind }) => kind)).toEqual(['backup_failing']);
+  const kinds = async () => (await problems()).map(({ kind }) => kind).join();
+  await until('both are problems', async () => (await kinds()) === 'backup_failing,backup_damaged');
   await tenants.copyFrom(at('backups'), { key: 'copy', sourceKey: 'well' });
   await expect(tenants.copyFrom(at('backups'), { key: 'copy', sourceKey: 'idle' })).rejects.toMatchObject({
     code: 'StorageCorrupt',
@@ -173,8 +174,9 @@ test('a backup that lacks a tenant is no success', async () => {
   await new Response(backup(member)).arrayBuffer();
   await until('it warns', () => warn.mock.calls.length === 1);
   await tenants.remove('idle');
+  rmSync(objects('*/*')[0]!, { recursive: true });
   await nextRun();
-  expect(await problems()).toEqual([]);
+  await until('the problems end', async () => (await kinds()) === '');
 });
 
 test('a damaged pack gives an error, and a new key begins a series', async () => {
@@ -307,4 +309,50 @@ test('a request for a point tells missing backups from a store that fails, and d
   await member.stop();
   const without = await start(0, { backups: undefined });
   await expect((await without.member.client()).admin.backupNow()).rejects.toMatchObject({ code: 'InvalidConfig' });
+});
+
+test('backups that a restart has dropped are a problem until they are turned off, each time', async () => {
+  const { start } = await scene(1);
+  for (let times = 0; times < 2; times++) {
+    const before = await start(0);
+    const { admin } = await before.member.client();
+    await admin.backupNow();
+    await expect(admin.backupOff()).rejects.toMatchObject({ code: 'InvalidConfig' });
+    await before.member.stop();
+    const { member, problems } = await start(0, { backups: undefined });
+    await until('they are missed', async () => (await problems())[0]?.kind === 'backup_dropped');
+    const client = await member.client();
+    expect(await client.admin.erase()).toMatchObject({ olderCopies: [{ kind: 'not-pruned' }] });
+    await client.admin.backupOff();
+    expect(await problems()).toEqual([]);
+    await member.stop();
+  }
+});
+
+test('a restored cluster keeps the encryption of its predecessor, finds its points, and names them in an erasure', async () => {
+  const { start, at, objects } = await scene(1);
+  const [encryptionKey, everyMs] = ['k'.repeat(32), 3_600_000];
+  const lost = await start(0, {}, { encryptionKey, everyMs });
+  await lost.tenants.of('a').add('of the predecessor');
+  const point = await (await lost.member.client()).admin.backupNow();
+  await lost.member.stop();
+  await restore({ from: at('backups'), folder: at('1'), encryptionKey });
+
+  for (const to of [at('backups'), at('elsewhere')]) {
+    const { member } = await start(1, {}, { to });
+    const refusal = { code: 'StorageFailed', message: expect.stringContaining('encryptionKey') };
+    await expect((await member.client()).admin.backupNow()).rejects.toMatchObject(refusal);
+    await member.stop();
+  }
+  expect(objects('*')).toHaveLength(1);
+
+  const { member, tenants } = await start(1, {}, { encryptionKey, everyMs });
+  const { admin } = await member.client();
+  await tenants.of('a').add('of the successor');
+  await admin.backupNow();
+  await tenants.copyFrom(at('backups'), { key: 'a', at: point.timeMs + 1 });
+  expect(await tenants.of('a').texts()).toEqual(['of the predecessor']);
+  expect((await admin.erase()).olderCopies).toMatchObject([{ kind: 'former', to: point.to, cluster: point.cluster }]);
+  rmSync(at(`backups/${point.cluster}`), { recursive: true });
+  expect(await admin.erase()).not.toHaveProperty('olderCopies');
 });

@@ -6,3 +6,4 @@ export { type GroupParts, restoredGroups, restoredLevel } from './backup/restore
 export { type PairCount, restoredMemory, RestoredState } from './backup/restored-state.js';
 export { quotaBounds } from './quota/quota-bounds.js';
 export type { HostBackups } from './backup/host-backups.js';
+export { upkeepValue } from './store/own-revisions.js';

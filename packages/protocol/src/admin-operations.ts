@@ -312,6 +312,13 @@ export class AdminOperations {
     isSlow: true,
   };
 
+  /** Records that the automatic backups have ended on purpose. Since 0.11.0. */
+  readonly backupOff: Operation<object, void> = {
+    action: 'turning backups off',
+    role: 'admin',
+    effect: 'idempotent',
+  };
+
   /** Transfers a group's leadership to one of its voters. Answered when that one leads. */
   readonly transfer: Operation<{ group: number; to: number }, void> = {
     action: 'transferring leadership',

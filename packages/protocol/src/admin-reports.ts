@@ -90,8 +90,24 @@ export interface MigrationReport {
 export interface ErasureReport {
   /** The nodes that may still have deleted data, with the groups concerned. Empty if it has left them all. */
   readonly missed: readonly { readonly node: number; readonly groups: readonly number[]; readonly reason: string }[];
-  /** Only with automatic backups: when the data will have left them, if they keep succeeding. ISO 8601. */
+  /** Only with pruned automatic backups: when the data will have left them, if they keep succeeding. ISO 8601. */
   readonly leavesBackupsBy?: string;
+  /** The automatic backups that keep the data beyond that time. Absent if none are known. */
+  readonly olderCopies?: readonly OlderCopy[];
+}
+
+/** Automatic backups that keep deleted data until somebody removes them. */
+export interface OlderCopy {
+  /**
+   * `former`: a predecessor of this cluster has written them, or this cluster before it moved. `unknown`: they may be
+   * those of a predecessor. `versions`: the bucket keeps deleted objects. `not-pruned`: pruning fails, or has ended.
+   */
+  readonly kind: 'former' | 'unknown' | 'versions' | 'not-pruned';
+  /** The folder, or the URL of the bucket; null if it is unknown. */
+  readonly to: string | null;
+  /** The name of their folder there. */
+  readonly cluster: string;
+  readonly reason: string;
 }
 
 /** A point of automatic backups that was taken on request. */

@@ -5,6 +5,7 @@ export type {
   MigrationReport,
   RebalanceReport,
   ErasureReport,
+  OlderCopy,
   RepairReport,
   SplitReport,
   StoreReport,

@@ -56,7 +56,7 @@ export async function openSource(
 ): Promise<string | ChosenPoint> {
   if ((await fileAt(location, { at, cluster }, SILENT_HOST)) !== undefined) return location;
   // The search may fail because of the zone, so the zone is named first.
-  if (at !== undefined && json !== true) explainTime(at);
+  if (at !== undefined) explainTime(at, json === true);
   const choice = { at, cluster, ...accessFromEnvironment() };
   const onRetry = json === true ? undefined : retryWarnings();
   const point = await choosePoint(location, choice, { signal: interruption(), client, onRetry });
@@ -74,9 +74,12 @@ function retryWarnings(): (error: Error) => void {
   };
 }
 
-function explainTime(at: string): void {
-  const { ms, assumedZone } = parseTime(at, Date.now());
-  if (assumedZone !== undefined) {
+function explainTime(at: string, isJson: boolean): void {
+  const { ms, assumedZone, mayMeanToday } = parseTime(at, Date.now());
+  if (mayMeanToday === true) {
+    const advice = 'If you mean today, add your zone, such as Europe/Berlin';
+    warn(`--at means yesterday (${timeText(ms)}), since UTC is assumed, where that time has not come yet. ${advice}`);
+  } else if (assumedZone !== undefined && !isJson) {
     errorLine(`flotilla: --at names no time zone, so ${assumedZone} is assumed: ${timeText(ms, assumedZone)}`);
   }
 }

@@ -24,20 +24,25 @@ async function list(location: string, options: PointOptions): Promise<void> {
     throw invalidArgument('folder', `${location} is not a folder or a URL. For a backup file, use backup inspect`);
   }
   const place = backupPlaceOf(location, accessFromEnvironment());
-  const points = await listPoints(place, { cluster: options.cluster, nowMs: Date.now(), signal: interruption() });
+  const points = await listPoints(place, {
+    cluster: options.cluster,
+    findsLosses: true,
+    nowMs: Date.now(),
+    signal: interruption(),
+  });
   if (points.length === 0) throw new NotFound(`${place.store.name} has no backups`);
-  const listed = points.map(({ cluster, series, timeMs, isComplete }) => {
-    return { cluster, series, time: new Date(timeMs).toJSON(), timeMs, isComplete };
+  const listed = points.map(({ cluster, series, timeMs, isComplete, hasLostObjects }) => {
+    return { cluster, series, time: new Date(timeMs).toJSON(), timeMs, isComplete, hasLostObjects };
   });
   if (options.json === true) return json({ points: listed });
   const zones = [localZone() ?? 'UTC'].filter((zone) => zone !== 'UTC');
   printTable(
     ['TIME', ...zones.map(() => 'LOCAL TIME'), 'CLUSTER', 'STATE'],
-    listed.map(({ cluster, time, timeMs, isComplete }) => [
+    listed.map(({ cluster, time, timeMs, isComplete, hasLostObjects }) => [
       time,
       ...zones.map((zone) => ({ text: zonedText(timeMs, zone) })),
       cluster,
-      { text: isComplete ? 'complete' : 'lacks tenants' },
+      { text: hasLostObjects === true ? 'objects are lost' : isComplete ? 'complete' : 'lacks tenants' },
     ]),
   );
 }

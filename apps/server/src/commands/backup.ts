@@ -28,6 +28,7 @@ import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 import { backupListCommand } from './backup-list.js';
 import { backupNowCommand } from './backup-now.js';
+import { backupOffCommand } from './backup-off.js';
 
 interface BackupOptions extends ConnectionOptions {
   readonly overwrite?: boolean;
@@ -51,6 +52,7 @@ export function backupCommand(): Command {
     )
     .action(backup)
     .addCommand(backupNowCommand())
+    .addCommand(backupOffCommand())
     .addCommand(backupListCommand())
     .addCommand(inspectCommand());
 }

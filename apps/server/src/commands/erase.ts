@@ -1,3 +1,4 @@
+import { printable } from '@flotilla/node/internal';
 import { groupList } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
@@ -12,7 +13,7 @@ export function eraseCommand(): Command {
     'remove all deleted data from the history, the logs and the snapshots: exit code 0, or 1 if a server was missed',
   ).action(async (options: ConnectionOptions, command: Command) => {
     const report = await withClient(options, ({ admin }) => admin.erase(givenTimeout(command)));
-    const { missed, leavesBackupsBy } = report;
+    const { missed, leavesBackupsBy, olderCopies = [] } = report;
     printResult(options, report, [
       ...missed.map(
         ({ node, groups, reason }) => `node ${node}${groups.length === 0 ? '' : `, ${groupList(groups)}`}: ${reason}`,
@@ -23,6 +24,9 @@ export function eraseCommand(): Command {
       ...(leavesBackupsBy === undefined
         ? []
         : [`it leaves the automatic backups of this cluster by ${leavesBackupsBy}, if they keep succeeding`]),
+      ...olderCopies.map(({ to, cluster, reason }) =>
+        printable(`it may stay in ${to === null ? 'the folder ' : `${to}/`}${cluster}: ${reason}`),
+      ),
     ]);
     if (missed.length > 0) process.exitCode = ExitCode.failure;
   });

@@ -83,6 +83,7 @@ function backupsOf(
     keepDays: values.get('backupKeepDays'),
     serverSideEncryption: values.get('backupServerSideEncryption'),
     kmsKeyId: values.get('backupKmsKeyId'),
+    unencrypted: values.get('backupUnencrypted'),
   } as Omit<BackupsOptions, 'to'>;
   if (to !== undefined)
     return backupSettingsOf({ to, ...options, ...backupAccessFromEnvironment(environment) }, dataFolder);

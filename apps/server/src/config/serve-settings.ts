@@ -113,6 +113,11 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'asks the bucket to encrypt each object: AES256, aws:kms or aws:kms:dsse',
   },
   { name: 'backupKmsKeyId', kind: 'string', description: 'the key for aws:kms (default: the bucket chooses it)' },
+  {
+    name: 'backupUnencrypted',
+    kind: 'boolean',
+    description: 'go on without a key, although earlier backups were encrypted',
+  },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },
   { name: 'tlsKey', kind: 'path', description: 'file of this node’s private key (PEM)' },

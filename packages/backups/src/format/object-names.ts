@@ -1,10 +1,13 @@
-// The layout of a store is CLUSTER/SERIES/index/INDEX and CLUSTER/SERIES/packs/PACK. Nothing is overwritten, and a name
-// that does not fit these patterns is never read or deleted. See docs/internals/backups.md.
+// The layout of a store is CLUSTER/SERIES/index/INDEX, CLUSTER/SERIES/packs/PACK and CLUSTER/restored-from-CLUSTER.
+// Nothing is overwritten, and a name that does not fit these patterns is never read or deleted.
+// See docs/internals/backups.md.
 import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 
 /** The id of a cluster. It gets a suffix once a copy of the cluster's disks writes into the same store. */
 export const CLUSTER_FOLDER: RegExp = /^[0-9a-f]{32}(-[0-9a-f]{8})?$/;
+/** An object with this and the folder of a predecessor as its name tells readers where a cluster comes from. */
+export const RESTORED_FROM = 'restored-from-';
 export const PACK_NAME: RegExp = /^\d{10}-[0-9a-f]{16}\.pack$/;
 const NUMBERED = /^(\d{10})-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z-([0-9a-f]{16})(?:\.(.+))?$/;
 
@@ -44,6 +47,10 @@ export function indexName({ kind, ...parts }: Omit<IndexName, 'name'>): IndexNam
 
 export function packName(number: number, token: string): string {
   return `${padded(number)}-${token}.pack`;
+}
+
+export function packNumberOf(name: string): number {
+  return Number.parseInt(name, 10);
 }
 
 export function parseSeriesName(name: string): SeriesName | undefined {

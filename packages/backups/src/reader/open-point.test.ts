@@ -60,3 +60,46 @@ test('a running cluster takes only its own points, unless another cluster is nam
   expect(await timeOf({ cluster: `${CLUSTER}-` })).toBe(100);
   expect(await timeOf({ atMs: 150, own: { ...own, folder: 'new' } })).toBe(100);
 });
+
+test('each time of the list or of the log selects its point, also in one of several clusters', async () => {
+  const { place, addIndex, seriesAt } = await placeWith([100, 9_000, 300, 150]);
+  await addIndex(seriesAt(1, 'd'.repeat(32)), 1, 200);
+  const listed = await listPoints(place, NOW);
+  expect(listed.map(({ timeMs }) => timeMs)).toEqual([100, 200, 300, 301, 9_000]);
+  for (const { timeMs, path } of [...listed, { ...listed[3]!, timeMs: 150 }])
+    expect((await openPoint(place, { ...NOW, atMs: timeMs })).path).toBe(path);
+});
+
+/** The first cluster has points at 100, 200 and 300. Each other has its times, and its predecessors as letters. */
+async function family(others: Record<string, readonly [times: number[], predecessors: string]>) {
+  const { place, addIndex, seriesAt } = await placeWith([100, 200, 300]);
+  for (const [letter, [times, predecessors]] of Object.entries(others)) {
+    for (const [at, timeMs] of times.entries()) await addIndex(seriesAt(1, letter.repeat(32)), at + 1, timeMs);
+    for (const each of predecessors)
+      await place.store.put(`${letter.repeat(32)}/restored-from-${each.repeat(32)}`, Uint8Array.of(0), signal);
+  }
+  return (options: object): Promise<unknown> =>
+    openPoint(place, { ...NOW, ...options }).then(
+      ({ timeMs }) => timeMs,
+      ({ details }) => details.argument,
+    );
+}
+
+test.each<[string, Parameters<typeof family>[0], number | undefined, number | string]>([
+  ['its successor', { d: [[400, 500], 'c'] }, undefined, 500],
+  ['its successor, for a time in its life', { d: [[400, 500], 'c'] }, 450, 400],
+  ['its successor, for a time between the two', { d: [[400, 500], 'c'] }, 350, 300],
+  ['a trial and then the real successor', { d: [[400, 500], 'c'], e: [[600, 700], 'c'] }, undefined, 700],
+  ['a copy that began while it ran', { d: [[250, 500], 'c'] }, undefined, 'cluster'],
+  ['a copy that began before its next point was due', { d: [[310, 320], 'c'] }, undefined, 'cluster'],
+  ['a later cluster that was founded empty', { d: [[400, 500], ''] }, undefined, 'cluster'],
+])('a cluster and %s', async (_, others, atMs, expected) => {
+  expect(await (await family(others))({ atMs })).toBe(expected);
+});
+
+test('for a time before its first point, a running cluster takes that of its nearest predecessor', async () => {
+  const timeOf = await family({ d: [[150], 'c'], e: [[400], 'cd'], f: [[170], ''] });
+  const own = { folder: 'e'.repeat(32), number: 2, token: '', nextToken: undefined };
+  const times = await Promise.all([120, 250, 450, 170].map((atMs) => timeOf({ own, atMs })));
+  expect(times).toEqual([100, 150, 400, 'cluster']);
+});

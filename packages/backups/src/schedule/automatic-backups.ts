@@ -7,10 +7,11 @@ import { FeatureLevel, type PointAnswer } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { listPoints } from '../reader/list-points.js';
-import { type BackupRecord, HeldRecord, lockForWriting, readRecord } from './backup-record.js';
+import { type BackupRecord, type BackupState, HeldRecord, lockForWriting, readState } from './backup-record.js';
 import { BackupRuns } from './backup-runs.js';
 import { type BackupSettings, type BackupsReport, keyIdOf, type LogBackups } from './backup-settings.js';
 import { PointRequests } from './point-requests.js';
+import { UPKEEP_RETRY_MS } from './series-checks.js';
 import { WatchedStore } from './watched-store.js';
 
 /** How long one step may take, such as finding the moment or reading pages (ms). */
@@ -48,7 +49,7 @@ export class AutomaticBackups {
   readonly #host: BackupHost;
   readonly #store: WatchedStore;
   readonly #requests = new PointRequests();
-  #watched: BackupRecord | undefined;
+  #watched: BackupState | undefined;
   #held: HeldRecord | undefined;
   /** `after` is the last point at that time. A later point makes the failure a thing of the past. */
   #failure: { readonly reason: string; readonly after: string | undefined } | undefined;
@@ -86,7 +87,7 @@ export class AutomaticBackups {
 
   report(): BackupsReport {
     const { place, everyMs, retention } = this.#settings;
-    const record = this.#record;
+    const { record, notes } = this.#state ?? {};
     const hasFailed = this.#failure !== undefined && this.#failure.after === record?.lastPoint?.path;
     return {
       to: place.store.name,
@@ -100,12 +101,14 @@ export class AutomaticBackups {
       clockMs: Math.floor(this.#host.runtime.wallClock()),
       failure: (hasFailed ? this.#failure?.reason : lackText(record)) ?? null,
       unreadable: this.#unreadable ?? null,
+      damage: notes?.damage?.message ?? null,
+      pruneFailure: notes?.pruneFailure ?? null,
       erasedWithinMs: retention.seriesMs + retention.keepMs + 2 * everyMs,
     };
   }
 
-  get #record(): BackupRecord | undefined {
-    return this.#held?.current ?? this.#watched;
+  get #state(): BackupState | undefined {
+    return this.#held === undefined ? this.#watched : { record: this.#held.current, notes: this.#held.notes };
   }
 
   async #keepWriting(signal: AbortSignal): Promise<void> {
@@ -118,7 +121,7 @@ export class AutomaticBackups {
         else if (this.#requests.arrival.aborted) await pause(runtime, LOCK_WAIT_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
-        this.#failure = { reason: toFlotillaError(error).message, after: this.#record?.lastPoint?.path };
+        this.#failure = { reason: toFlotillaError(error).message, after: this.#state?.record.lastPoint?.path };
         this.#failuresInRow++;
         log('warn', 'backup.failed', { error });
         this.#requests.answerAll(this.#failureOf(error));
@@ -135,11 +138,26 @@ export class AutomaticBackups {
     end.abort();
   }
 
+  /** Rests between two runs. The checks of the store have their own times, since runs may be days apart. */
+  async #tendFor(ms: number, runs: BackupRuns, signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#host;
+    const [endsAt, end] = [runtime.now() + ms, linkedAbort(signal, this.#requests.arrival)];
+    try {
+      do {
+        await runs.tend(end.signal);
+        await pause(runtime, Math.max(0, Math.min(endsAt - runtime.now(), UPKEEP_RETRY_MS)), end.signal);
+      } while (!end.signal.aborted && runtime.now() < endsAt);
+    } finally {
+      end.abort();
+    }
+  }
+
   #failureOf(error: unknown): PointAnswer {
     const message = reasonOf(toFlotillaError(error));
     const isOfStore =
       this.#store.hasThrown(error) ||
       isFlotillaError(error, 'InvalidConfig') ||
+      isFlotillaError(error, 'UnexpectedResponse') ||
       isFlotillaError(error, 'StorageCorrupt');
     return isOfStore ? storeFailure(message) : { failure: 'cluster', reason: `no point was taken: ${message}` };
   }
@@ -174,14 +192,15 @@ export class AutomaticBackups {
     const end = linkedAbort(stop, lock.signal);
     const { signal } = end;
     try {
-      const record = (this.#held = new HeldRecord(await readRecord(client, signal), { client, lock, runtime, signal }));
+      const record = (this.#held = new HeldRecord(await readState(client, signal), { client, lock, runtime, signal }));
       const parts = { ...this.#host, client, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId };
       const runs = new BackupRuns({ ...parts, onPoint: () => this.#answerRequests(record.current, signal) });
       const { lastPoint } = record.current;
       // A new store gets its first point at once.
       const isInStore = lastPoint !== undefined && (await this.#whyUnreadable(lastPoint.path, signal)) === undefined;
       const dueMs = isInStore ? lastPoint.timeMs + everyMs : 0;
-      await this.#rest(Math.max(0, Math.min(dueMs - runtime.wallClock(), everyMs)), signal);
+      const firstRestMs = Math.min(dueMs - runtime.wallClock(), everyMs);
+      if (firstRestMs > 0) await this.#tendFor(firstRestMs, runs, signal);
       while (!signal.aborted) {
         const startedAt = runtime.now();
         this.#requests.beginRun();
@@ -189,12 +208,12 @@ export class AutomaticBackups {
         [this.#failure, this.#failuresInRow] = [undefined, 0];
         const tookMs = runtime.now() - startedAt;
         // Runs that take long must leave the members at least half of the time.
-        await this.#rest(Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), signal);
+        await this.#tendFor(Math.max(everyMs - tookMs, wasFull ? 0 : tookMs), runs, signal);
       }
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      [this.#watched, this.#held] = [this.#record, undefined];
+      [this.#watched, this.#held] = [this.#state, undefined];
       end.abort();
       await lock.release();
     }
@@ -205,11 +224,11 @@ export class AutomaticBackups {
     let lastRead: string | undefined;
     for (; !signal.aborted; await pause(this.#host.runtime, Math.min(WATCH_MS, everyMs), signal)) {
       try {
-        this.#watched = await readRecord((await this.#host.member(signal)).client, signal);
+        this.#watched = await readState((await this.#host.member(signal)).client, signal);
       } catch {
         continue;
       }
-      const path = this.#watched.lastPoint?.path;
+      const path = this.#watched.record.lastPoint?.path;
       if (path === undefined || path === lastRead) continue;
       this.#unreadable = await this.#whyUnreadable(path, signal);
       lastRead = this.#unreadable === undefined ? path : undefined;

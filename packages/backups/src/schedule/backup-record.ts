@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { equals, toHex } from '@flotilla/bytes';
 import { type Codec, decode, encode, list, optional, struct, utf8, varint, versioned } from '@flotilla/bytes/internal';
 import type { FlotillaClient, Keyspace, Lock } from '@flotilla/client';
 import { inScope } from '@flotilla/client/internal';
@@ -7,9 +7,18 @@ import { upkeepKeyspace } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type IndexName, randomToken } from '../format/object-names.js';
 import type { IndexNumbers } from '../writer/run-output.js';
+import { type BackupNotes, NOTES, notesOf, ORIGIN, withFormers } from './backup-notes.js';
 
-const RECORD_KEY = 'backups/record';
-const LOCK_NAME = 'backups';
+/** They are in the upkeep keyspace of this group. */
+export const GROUP_OF_KEYS = 1;
+export const KEYS = {
+  record: 'backups/record',
+  notes: 'backups/notes',
+  origin: 'backups/origin',
+  /** The path of the last point at the time when backups were turned off on purpose. */
+  off: 'backups/off',
+} as const;
+export const LOCK_NAME = 'backups';
 /** Another member takes over so long after the writer was killed (ms). */
 const LOCK_TTL_MS = 15_000;
 
@@ -24,7 +33,7 @@ export interface RecordedPoint {
 
 /** What a cluster remembers of its automatic backups. */
 export interface BackupRecord {
-  /** A restored cluster has the record of its predecessor, and ignores it. */
+  /** A restored cluster has the record of its predecessor, until it writes its own. */
   readonly clusterId: string;
   /** Its folder in the store. */
   readonly folder: string;
@@ -41,7 +50,7 @@ export interface BackupRecord {
 /** What tells the points of a running cluster from those of others. */
 export type OwnFolder = Pick<BackupRecord, 'folder' | 'number' | 'token' | 'nextToken'>;
 
-const RECORD: Codec<BackupRecord> = versioned(
+export const RECORD: Codec<BackupRecord> = versioned(
   1,
   struct<BackupRecord>({
     clusterId: utf8(),
@@ -57,8 +66,8 @@ const RECORD: Codec<BackupRecord> = versioned(
 );
 
 /** Users see neither the record nor the lock there. */
-function ownKeyspace(client: FlotillaClient, guard?: Lock): Keyspace {
-  return inScope(client, { keyspace: upkeepKeyspace(1), guard });
+export function ownKeyspace(client: FlotillaClient, guard?: Lock): Keyspace {
+  return inScope(client, { keyspace: upkeepKeyspace(GROUP_OF_KEYS), guard });
 }
 
 /** Waits until this member is the one that writes backups. */
@@ -67,10 +76,36 @@ export function lockForWriting(client: FlotillaClient, signal: AbortSignal): Pro
 }
 
 export async function readRecord(client: FlotillaClient, signal: AbortSignal): Promise<BackupRecord> {
-  const pair = await ownKeyspace(client).get(RECORD_KEY, { signal });
-  const record = pair && decode(RECORD, pair.value, malformed('the record of backups'));
-  const { clusterId } = client;
-  if (record?.clusterId === clusterId) return record;
+  return recordOf(client.clusterId, await readKey(client, KEYS.record, RECORD, signal));
+}
+
+export interface BackupState {
+  readonly record: BackupRecord;
+  readonly notes: BackupNotes;
+}
+
+export async function readState(client: FlotillaClient, signal: AbortSignal): Promise<BackupState> {
+  // A writer stores the notes before it deletes the origin or changes the record, so they are read last.
+  const [record, origin] = await Promise.all([
+    readKey(client, KEYS.record, RECORD, signal),
+    readKey(client, KEYS.origin, ORIGIN, signal),
+  ]);
+  const notes = await readKey(client, KEYS.notes, NOTES, signal);
+  return { record: recordOf(client.clusterId, record), notes: notesOf(client.clusterId, { record, notes, origin }) };
+}
+
+async function readKey<T>(
+  client: FlotillaClient,
+  key: string,
+  codec: Codec<T>,
+  signal: AbortSignal,
+): Promise<T | undefined> {
+  const pair = await ownKeyspace(client).get(key, { signal });
+  return pair && decode(codec, pair.value, malformed(`the key ${key}`));
+}
+
+function recordOf(clusterId: string, stored: BackupRecord | undefined): BackupRecord {
+  if (stored?.clusterId === clusterId) return stored;
   return {
     clusterId,
     folder: clusterId,
@@ -90,15 +125,18 @@ export function isForeign(own: OwnFolder, { number, token }: IndexName): boolean
 /** The record, as the holder of the lock changes it. A change rejects once the lock is lost. */
 export class HeldRecord implements IndexNumbers {
   #current: BackupRecord;
+  #notes: BackupNotes;
+  #areNotesStored = false;
   readonly #keyspace: Keyspace;
   readonly #runtime: Runtime;
   readonly #signal: AbortSignal;
 
   constructor(
-    current: BackupRecord,
+    { record, notes }: BackupState,
     parts: { client: FlotillaClient; lock: Lock; runtime: Runtime; signal: AbortSignal },
   ) {
-    this.#current = current;
+    this.#current = record;
+    this.#notes = notes;
     this.#keyspace = ownKeyspace(parts.client, parts.lock);
     this.#runtime = parts.runtime;
     this.#signal = parts.signal;
@@ -108,9 +146,25 @@ export class HeldRecord implements IndexNumbers {
     return this.#current;
   }
 
+  get notes(): BackupNotes {
+    return this.#notes;
+  }
+
+  /** The first call also stores the notes that were made from the keys of a predecessor. */
+  async note(changes: Partial<BackupNotes>): Promise<void> {
+    const [notes, options] = [{ ...this.#notes, ...changes }, { signal: this.#signal }];
+    const bytes = encode(NOTES, notes);
+    if (this.#areNotesStored && equals(bytes, encode(NOTES, this.#notes))) return;
+    await this.#keyspace.put(KEYS.notes, bytes, options);
+    if (!this.#areNotesStored) await this.#keyspace.delete(KEYS.origin, options);
+    [this.#notes, this.#areNotesStored] = [notes, true];
+  }
+
   /** Leaves the folder to the other cluster. */
-  moveToNewFolder(): Promise<void> {
-    return this.#change({ folder: `${this.#current.clusterId}-${toHex(this.#runtime.randomBytes(4))}` });
+  async moveToNewFolder(): Promise<void> {
+    const [{ clusterId, folder }, { to, formers }] = [this.#current, this.#notes];
+    await this.note({ formers: withFormers(formers, { to, folder }) });
+    await this.#change({ folder: `${clusterId}-${toHex(this.#runtime.randomBytes(4))}` });
   }
 
   async claim(): Promise<Pick<IndexName, 'number' | 'token'>> {
@@ -129,7 +183,9 @@ export class HeldRecord implements IndexNumbers {
 
   async #change(changes: Partial<BackupRecord>): Promise<void> {
     const record = { ...this.#current, ...changes };
-    await this.#keyspace.put(RECORD_KEY, encode(RECORD, record), { signal: this.#signal });
+    // The record of a predecessor may be all that names it.
+    await this.note({});
+    await this.#keyspace.put(KEYS.record, encode(RECORD, record), { signal: this.#signal });
     this.#current = record;
   }
 }

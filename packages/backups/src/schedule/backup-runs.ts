@@ -1,14 +1,19 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { isOfKey, isUnreadable } from '../format/backup-errors.js';
 import { byName, randomToken, seriesName } from '../format/object-names.js';
 import { type ListedIndex, listSeries, Series } from '../store/series.js';
 import { OpenSeries } from '../writer/open-series.js';
 import { RunOutput } from '../writer/run-output.js';
 import { type PointContext, writePoint } from '../writer/write-point.js';
-import { type HeldRecord, isForeign } from './backup-record.js';
+import { withFormers } from './backup-notes.js';
+import { type BackupState, type HeldRecord, isForeign } from './backup-record.js';
 import { type BackupsReport, type BackupSettings, keyIdOf, type LogBackups } from './backup-settings.js';
+import { checkListed } from './check-listed.js';
 import { type ClockReading, clockOffsetMs } from './clock-offset.js';
+import { markPredecessors, refuseIfEncrypted } from './predecessors.js';
 import { deleteSeries, type ListedSeries, planPruning, type Pruning } from './prune.js';
+import { SeriesChecks, UPKEEP_RETRY_MS } from './series-checks.js';
 
 /** A series also ends with so many indexes, which bounds its listing. */
 const INDEXES_MAX = 10_000;
@@ -28,7 +33,12 @@ export interface RunParts extends Omit<PointContext, 'timeMs'> {
 /** Makes the runs of a member while it holds the lock. After a failure it must not be used again. */
 export class BackupRuns {
   readonly #parts: RunParts;
+  readonly #checks: SeriesChecks;
+  /** The folders that listings have shown. */
+  readonly #listed = new Set<string>();
   #open: OpenSeries | undefined;
+  /** By the monotonic clock. */
+  #prunedAt = -Infinity;
   /** From the own clock to the one that most members and the store agree on (ms). */
   #offsetMs = 0;
   #storeClock: ClockReading | undefined;
@@ -37,6 +47,7 @@ export class BackupRuns {
 
   constructor(parts: RunParts) {
     this.#parts = parts;
+    this.#checks = new SeriesChecks({ ...parts, place: parts.settings.place });
   }
 
   /** Adds a point, checks it, and prunes. Resolves to whether it had to copy everything. */
@@ -50,13 +61,28 @@ export class BackupRuns {
       throw error;
     });
     await this.#parts.onPoint();
-    await this.#prune();
+    await this.#pruneAndNote();
     return wasFull;
+  }
+
+  /** Call it between runs, at least every `UPKEEP_RETRY_MS`. @param interruption Postpones a running check */
+  async tend(interruption: AbortSignal): Promise<void> {
+    const { record, runtime } = this.#parts;
+    if (record.notes.pruneFailure !== undefined && runtime.now() >= this.#prunedAt + UPKEEP_RETRY_MS) {
+      await this.#askOthers();
+      await this.#pruneAndNote();
+    }
+    await this.#checks.checkIfDue(interruption);
+  }
+
+  get #state(): BackupState {
+    return { record: this.#parts.record.current, notes: this.#parts.record.notes };
   }
 
   async #addPointAfter(newest: ListedSeries | undefined): Promise<boolean> {
     // Otherwise a forgotten member would go on with a key that the others have replaced.
     if (2 * this.#othersWithAnotherKey > this.#others.length + 1) throw keyOfMinority();
+    await this.#noteStore(newest);
     const continued = newest && (await this.#continue(newest).catch((error: unknown) => this.#giveUpSeries(error)));
     if (continued !== undefined) {
       try {
@@ -67,7 +93,7 @@ export class BackupRuns {
         this.#giveUpSeries(error);
       }
     }
-    await this.#checkKeyForNewSeries(newest);
+    await this.#checkKeyForNewSeries();
     const { settings, record, runtime } = this.#parts;
     const { folder, number } = record.current;
     const name = seriesName({ number: number + 1, timeMs: this.#timeMs(), token: randomToken(runtime) });
@@ -81,6 +107,7 @@ export class BackupRuns {
     const askedAt = runtime.wallClock();
     const { all, nowMs } = await listSeries(settings.place, record.current.folder, signal);
     this.#storeClock = nowMs === undefined ? undefined : { theirs: nowMs, askedAt, answeredAt: runtime.wallClock() };
+    this.#checks.noticeSeries(all.map(({ path }) => path));
     const found: ListedSeries[] = [];
     for (const series of all.toReversed()) {
       // Two writers may have begun a series with the same number.
@@ -115,19 +142,20 @@ export class BackupRuns {
   }
 
   /** One member with a missing or mistyped key must not write points that are open to all, or readable by nobody. */
-  async #checkKeyForNewSeries(newest: ListedSeries | undefined): Promise<void> {
-    const {
-      settings: { place },
-      signal,
-    } = this.#parts;
+  async #checkKeyForNewSeries(): Promise<void> {
+    const { settings, signal } = this.#parts;
     if (2 * this.#othersWithAnotherKey > this.#others.length) throw keyOfMinority();
-    if (place.encryptionKey !== undefined || newest === undefined) return;
-    const refusal: unknown = await newest.series
-      .readIndex(lastIndexOf(newest).name, signal)
-      .catch((error: unknown) => error);
-    if (!isOfKey(refusal)) return;
-    const advice = 'Give the key again. To go on without encryption, name another folder or prefix';
-    throw invalidConfig('encryptionKey', `is missing, and the backups in ${place.store.name} are encrypted. ${advice}`);
+    if (settings.place.encryptionKey === undefined && settings.mayDropEncryption !== true)
+      await refuseIfEncrypted(settings.place, this.#state, signal);
+  }
+
+  /** Members may have different names for one store. So it is another one only if it also lacks the last point. */
+  async #noteStore(newest: ListedSeries | undefined): Promise<void> {
+    const { settings, record } = this.#parts;
+    const [{ folder, lastPoint }, { to, formers }] = [record.current, record.notes];
+    const hasLastPoint = newest?.indexes.some(({ name }) => newest.series.indexPath(name) === lastPoint?.path) === true;
+    if (to === undefined || to === settings.place.store.name || lastPoint === undefined || hasLastPoint) return;
+    await record.note({ formers: withFormers(formers, { to, folder }), checkedMs: 0 });
   }
 
   get #othersWithAnotherKey(): number {
@@ -153,10 +181,10 @@ export class BackupRuns {
     return open;
   }
 
-  /** A series that is damaged, has another key, or is from a later release cannot be continued. */
+  /** A series that is damaged or archived, has another key, or is from a later release cannot be continued. */
   #giveUpSeries(error: unknown): undefined {
-    if (!isOfKey(error) && !isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'IncompatibleVersion'))
-      throw error;
+    if (!isOfKey(error) && !isUnreadable(error)) throw error;
+    this.#checks.suspect(error);
     this.#parts.log('warn', 'backup.series_abandoned', { error });
     return undefined;
   }
@@ -165,6 +193,9 @@ export class BackupRuns {
     const { settings, record, runtime, signal, log } = this.#parts;
     this.#open = open;
     const startedAt = runtime.now();
+    // The point must have the notes, so that a cluster that is restored from it knows all its predecessors.
+    await record.note({});
+    if (!this.#listed.has(record.current.folder)) await markPredecessors(settings.place, this.#state, signal);
     const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
     const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output).catch(
       async (error: unknown) => {
@@ -175,6 +206,8 @@ export class BackupRuns {
     const [{ index, lacks }, ms] = [point, Math.round(runtime.now() - startedAt)];
     const checkUntil = runtime.now() + Math.max(settings.everyMs, CHECK_MS_MIN);
     while (open.checkedPacks < open.packs && runtime.now() < checkUntil) await open.checkNextPack(signal);
+    await checkListed(open.series, index.name, this.#listed, this.#parts);
+    await record.note({ to: settings.place.store.name });
     const [path, lacked] = [open.series.indexPath(index.name), lacks.slice(0, NAMED_TENANTS_MAX)];
     await record.notePoint({ path, timeMs: index.timeMs, lackedCount: lacks.length, lacked });
     const { objects, bytes } = output.uploaded;
@@ -189,6 +222,21 @@ export class BackupRuns {
     await point.announce();
   }
 
+  /** A store that refuses deletes still has good backups, so this failure is a problem of its own. */
+  async #pruneAndNote(): Promise<void> {
+    const { record, runtime, signal, log } = this.#parts;
+    this.#prunedAt = runtime.now();
+    const pruneFailure = await this.#prune().then(
+      () => undefined,
+      (error: unknown) => {
+        signal.throwIfAborted();
+        if (record.notes.pruneFailure === undefined) log('warn', 'backup.not_pruned', { error });
+        return reasonOf(toFlotillaError(error));
+      },
+    );
+    await record.note({ pruneFailure });
+  }
+
   async #prune(): Promise<void> {
     const { settings, record, signal, log } = this.#parts;
     const { all, nowMs = Infinity } = await listSeries(settings.place, record.current.folder, signal);
@@ -196,8 +244,20 @@ export class BackupRuns {
     const keepMs = Math.max(settings.retention.keepMs, ...this.#others.map((other) => other.keepMs));
     const plan = await planPruning(all, Math.min(this.#timeMs(), nowMs) - keepMs, signal);
     if (plan === undefined || !(await this.#isWhole(plan.lastGood))) return;
-    for (const listed of plan.outdated)
-      if (await deleteSeries(listed, signal)) log('info', 'backup.pruned', { series: listed.series.id.name });
+    const failures: unknown[] = [];
+    const left = new Set(all.map(({ path }) => path));
+    for (const listed of plan.outdated) {
+      try {
+        if (await deleteSeries(listed, signal)) log('info', 'backup.pruned', { series: listed.series.id.name });
+        left.delete(listed.series.path);
+      } catch (error) {
+        // A legal hold may protect one series alone.
+        if (!isFlotillaError(error, 'PermissionDenied')) throw error;
+        failures.push(error);
+      }
+    }
+    this.#checks.noticeSeries([...left]);
+    if (failures.length > 0) throw failures[0];
   }
 
   /** Also false while later runs still have to read its packs back, and if it has another key. */
@@ -226,10 +286,6 @@ function keyOfMinority(): Error {
 /** Cleaning up after such a failure would only delay its report, and the turn of another member. */
 function isSilence(error: unknown): boolean {
   return isFlotillaError(error, 'Timeout') || isFlotillaError(error, 'Unreachable');
-}
-
-function isOfKey(error: unknown): boolean {
-  return isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'encryptionKey';
 }
 
 function lastIndexOf({ indexes }: ListedSeries): ListedIndex {

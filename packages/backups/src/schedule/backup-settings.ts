@@ -9,6 +9,8 @@ export interface BackupSettings {
   readonly everyMs: number;
   readonly retention: Retention;
   readonly limits: OutputLimits;
+  /** Whether the member may write without a key what was encrypted before. */
+  readonly mayDropEncryption?: boolean;
 }
 
 export type LogBackups = (level: 'info' | 'warn', event: `backup.${string}`, fields: Record<string, unknown>) => void;
@@ -35,6 +37,10 @@ export interface BackupsReport {
   readonly failure: string | null;
   /** Why this member cannot read the last point; null if it can. */
   readonly unreadable: string | null;
+  /** Which listed points cannot be restored; null if the last check has found none. Absent in 0.10, like the next. */
+  readonly damage?: string | null;
+  /** Why outdated series cannot be deleted; null if they can. */
+  readonly pruneFailure?: string | null;
   /** Data that is deleted now leaves the backups within so many ms, if they keep succeeding. */
   readonly erasedWithinMs: number;
 }

@@ -8,6 +8,7 @@ export interface ListedSeries {
 export interface Pruning {
   /** The newest complete point. Delete nothing before it has been found to be whole. */
   readonly lastGood: ListedSeries & { readonly point: ListedIndex };
+  /** The oldest first, since a retention lock frees those first. */
   readonly outdated: readonly ListedSeries[];
 }
 
@@ -29,7 +30,7 @@ export async function planPruning(
   let isReplaced = false;
   for (const series of all.length > 1 ? all.toReversed() : []) {
     const indexes = await series.listIndexes(signal);
-    if (isReplaced && indexes.every(isOld)) outdated.push({ series, indexes });
+    if (isReplaced && indexes.every(isOld)) outdated.unshift({ series, indexes });
     const points = indexes.filter(({ kind }) => kind === 'point');
     const point = points.at(-1);
     lastGood ??= point && { series, indexes, point };

@@ -5,7 +5,7 @@ import type { ByteRange, Listing, ObjectStore } from '../store/object-store.js';
 const STALL_MS = 10_000;
 const BYTES_PER_MS = 64;
 
-/** Tells the failures of a store from those of the cluster, and notices a silent store long before its calls time out. */
+/** Tells the failures of a store from those of the cluster, and notices a silent store before its calls time out. */
 export class WatchedStore implements ObjectStore {
   readonly name: string;
   readonly #store: ObjectStore;

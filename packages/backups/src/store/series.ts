@@ -18,6 +18,7 @@ import {
   PACK_NAME,
   parseIndexName,
   parseSeriesName,
+  RESTORED_FROM,
   type SeriesName,
 } from '../format/object-names.js';
 import type { BackupPlace, Cipher } from './backup-place.js';
@@ -30,15 +31,22 @@ export interface ListedIndex extends IndexName {
   readonly modifiedMs: number;
 }
 
-/** The series of one cluster, oldest first. */
-export async function listSeries(
-  place: BackupPlace,
-  cluster: string,
-  signal: AbortSignal,
-): Promise<{ readonly all: Series[]; readonly nowMs: number | undefined }> {
-  const { folders, nowMs } = await place.store.list(cluster, signal);
+export interface ClusterFolder {
+  /** Oldest first. */
+  readonly all: Series[];
+  /** The folders of the clusters from which this one descends by restores. */
+  readonly predecessors: readonly string[];
+  readonly nowMs: number | undefined;
+}
+
+/** The series of one cluster. */
+export async function listSeries(place: BackupPlace, cluster: string, signal: AbortSignal): Promise<ClusterFolder> {
+  const { folders, objects, nowMs } = await place.store.list(cluster, signal);
   const names = folders.flatMap((name) => parseSeriesName(name) ?? []).sort(byName);
-  return { all: names.map((name) => new Series(place, cluster, name)), nowMs };
+  const predecessors = objects.flatMap(({ name }) =>
+    name.startsWith(RESTORED_FROM) ? name.slice(RESTORED_FROM.length) : [],
+  );
+  return { all: names.map((name) => new Series(place, cluster, name)), predecessors, nowMs };
 }
 
 /** The objects of one full run, and of the runs that build on it. Series share nothing. */

@@ -1,4 +1,5 @@
-import { equals } from '@flotilla/bytes';
+import { concat, equals } from '@flotilla/bytes';
+import { unexpectedResponse } from '@flotilla/errors/internal';
 import { damagedObject } from '../format/backup-errors.js';
 import { PACK, type PackEntry, packKey } from '../format/entries.js';
 import { IndexEntries } from '../store/index-entries.js';
@@ -37,21 +38,37 @@ export class OpenSeries {
     if (lost !== undefined) throw damagedObject(series.place.store.name, series.indexPath(lost), 'it is missing');
     const sizes = new Map((await series.listPacks(signal)).map(({ name, size }) => [name, size]));
     for (let number = 0; number < this.packs; number++) {
-      const { name, size } = this.#pack(number);
+      const { name, size } = this.pack(number);
       if (sizes.get(name) !== size) throw this.#damaged(name, sizes.has(name));
     }
   }
 
   /** Reads back the first pack that was never read. @throws {FlotillaError} StorageCorrupt */
   async checkNextPack(signal: AbortSignal): Promise<void> {
-    const { store, tools } = this.series.place;
-    const { name, sha256 } = this.#pack(this.checkedPacks);
-    const bytes = await store.get(this.series.packPath(name), signal);
-    if (bytes === undefined || !equals(tools.sha256(bytes), sha256)) throw this.#damaged(name, bytes !== undefined);
+    await this.checkPack(this.checkedPacks, signal);
     this.checkedPacks++;
   }
 
-  #pack(number: number): PackEntry {
+  /** Reads a pack in ranges, as a restore does. @throws {FlotillaError} StorageCorrupt, UnexpectedResponse */
+  async checkPack(number: number, signal: AbortSignal): Promise<void> {
+    const { store, tools } = this.series.place;
+    const { name, size, sha256 } = this.pack(number);
+    const [path, half] = [this.series.packPath(name), Math.ceil(size / 2)];
+    const ranges = [
+      { offset: 0, length: half },
+      { offset: half, length: size - half },
+    ].filter(({ length }) => length > 0);
+    const parts = await Promise.all(ranges.map((range) => store.get(path, signal, range)));
+    if (equals(tools.sha256(concat(parts.filter((part) => part !== undefined))), sha256)) return;
+    const whole = await store.get(path, signal);
+    if (whole === undefined || !equals(tools.sha256(whole), sha256)) throw this.#damaged(name, whole !== undefined);
+    throw unexpectedResponse(
+      store.name,
+      `${store.name} returns wrong bytes for a range of ${path}, so no restore would work`,
+    );
+  }
+
+  pack(number: number): PackEntry {
     return this.entries.get(packKey(number), PACK) as PackEntry;
   }
 

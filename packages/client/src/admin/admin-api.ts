@@ -142,9 +142,16 @@ export interface AdminClient {
    * acknowledged before the call. The default timeout is 10 minutes.
    *
    * @throws {FlotillaError} InvalidConfig if the cluster has no automatic backups; StorageFailed if the folder or the
-   * bucket does not take the point; NotReady if the cluster cannot give one; IncompatibleVersion if the writer runs 0.10
+   * bucket does not take the point; NotReady if the cluster cannot give one; IncompatibleVersion if the writer
+   * runs 0.10
    */
   backupNow(options?: CallOptions): Promise<TakenPoint>;
+  /**
+   * Confirms that the automatic backups have ended on purpose, which ends the problem `backup_dropped`.
+   *
+   * @throws {FlotillaError} InvalidConfig while a member still has the option `backups`
+   */
+  backupOff(options?: CallOptions): Promise<void>;
   /** Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on. */
   pauseMoves(options?: CallOptions): Promise<void>;
   /** Ends the pause of moves, if there is one. */

@@ -181,6 +181,10 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     });
   }
 
+  backupOff(options?: CallOptions): Promise<void> {
+    return this.#caller.call('backupOff', {}, options);
+  }
+
   pauseMoves(options?: CallOptions): Promise<void> {
     return this.#caller.call('pauseMoves', {}, options);
   }

@@ -84,12 +84,11 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   },
   backupNow: ({ backups }, { signal }) => backups.now(signal),
   backupWrite: ({ backups }, { signal }) => backups.write(signal),
-  erase: async ({ adminOnly, erasure, hostStatus, runtime }, { signal }) => {
+  backupOff: ({ backups }, { signal }) => backups.off(signal),
+  erase: async ({ adminOnly, erasure, backups }, { signal }) => {
     if (adminOnly === true) throw noKeys();
-    const report = await erasure.eraseEverywhere(signal);
-    const backups = hostStatus()['backups'] as { readonly erasedWithinMs: number } | undefined;
-    if (backups === undefined) return report;
-    return { ...report, leavesBackupsBy: new Date(runtime.wallClock() + backups.erasedWithinMs).toISOString() };
+    const [report, ofBackups] = await Promise.all([erasure.eraseEverywhere(signal), backups.afterErasure(signal)]);
+    return { ...report, ...ofBackups };
   },
   certificatesList: ({ node }) => ({ revoked: [...knownAccess(node).certificates] }),
   certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, revocationOf(pins), wait),

@@ -25,3 +25,11 @@ export function lastOwnVersion(store: KvStore, group: number, key: Uint8Array): 
   for (const [found, { newest }] of store.ascending(wanted, 'all')) return found === wanted ? newest : undefined;
   return undefined;
 }
+
+/** The value of the first key with a prefix in the upkeep keyspace of a group. */
+export function upkeepValue(store: KvStore, group: number, prefix: string): Uint8Array | undefined {
+  const wanted = keyspacePrefix(upkeepKeyspace(group)) + prefix;
+  for (const [found, { newest }] of store.ascending(wanted, 'live'))
+    return found.startsWith(wanted) && !newest.deleted ? newest.value : undefined;
+  return undefined;
+}

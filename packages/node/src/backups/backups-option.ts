@@ -19,6 +19,8 @@ export interface BackupsOptions extends BackupAccess {
   readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse' | undefined;
   /** The id, ARN or alias of the key for `aws:kms` (default: the key that the bucket chooses). */
   readonly kmsKeyId?: string | undefined;
+  /** Confirms that backups go on without `encryptionKey`, although those before them were encrypted. */
+  readonly unencrypted?: boolean | undefined;
 }
 
 const ENCRYPTIONS: readonly unknown[] = ['AES256', 'aws:kms', 'aws:kms:dsse'];
@@ -44,9 +46,13 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
     'encryptionKey',
     'serverSideEncryption',
     'kmsKeyId',
+    'unencrypted',
     ...Object.keys(NUMBERS),
   ]);
-  const { to, credentials, encryptionKey } = options;
+  const { to, credentials, encryptionKey, unencrypted = false } = options;
+  if (typeof unencrypted !== 'boolean') throw invalidConfig('backups.unencrypted', 'must be true or false');
+  if (unencrypted && encryptionKey !== undefined)
+    throw invalidConfig('backups.unencrypted', 'cannot be given together with an encryption key');
   const place = withBucketOptions(backupPlaceOf(to, { credentials, encryptionKey }), {
     putHeaders: putHeadersOf(options),
   });
@@ -56,7 +62,7 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
       'must not be within the data folder, since it would be lost together with that folder',
     );
   const [everyMs, keepDays] = [numberOf(options, 'everyMs'), numberOf(options, 'keepDays')];
-  return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS };
+  return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS, mayDropEncryption: unencrypted };
 }
 
 function putHeadersOf({ to, serverSideEncryption, kmsKeyId }: BackupsOptions): Record<string, string> {

@@ -1,3 +1,4 @@
+import { archivedObject } from '@flotilla/backups/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { invalidConfig, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
 import type { BucketKeys } from '@flotilla/protocol/internal';
@@ -73,7 +74,7 @@ export function refusalError({ method, name, status, headers, body }: Refusal, k
     return invalidConfig('backups', `${what}. This server needs the form https://BUCKET.HOST/PREFIX`);
   if (code === 'InvalidObjectState') {
     const message = `${what}. The object is in an archive, such as Glacier. Have the provider bring it back, and remove the lifecycle rule that archives backups`;
-    return new FlotillaError('StorageFailed', { message, details: { operation: method, path: name } });
+    return archivedObject(name, message);
   }
   if (status < 500 && method === 'DELETE' && LOCKED.test(told))
     return denied('A retention lock protects the object. Make keepDays at least as long as the lock');

@@ -1,16 +1,13 @@
 import {
   AutomaticBackups,
-  backupNow,
   type BackupPlace,
   type BackupSettings,
   type BackupsReport,
-  WITHOUT_BACKUPS,
 } from '@flotilla/backups/internal';
 import { pause } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Gateway } from '@flotilla/gateway';
 import type { HostBackups } from '@flotilla/kv/internal/backup';
-import type { Runtime } from '@flotilla/runtime';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { MemberFiles } from '../tenants/member-files.js';
@@ -53,16 +50,5 @@ export function startBackups(
       stop.abort();
       await pause(runtime, RELEASE_WAIT_MS, ended.signal);
     },
-  };
-}
-
-/** The admin operations of a server, which also has them without the option. */
-export function hostBackupsOf(
-  parts: () => { readonly gateway: Gateway; readonly backups: MemberBackups | undefined },
-  runtime: Runtime,
-): HostBackups {
-  return {
-    now: async (signal) => await backupNow(await parts().gateway.client({ signal }), runtime, signal),
-    write: async (signal) => (await parts().backups?.takePoint(signal)) ?? WITHOUT_BACKUPS,
   };
 }

@@ -28,7 +28,7 @@ export function momentsAt(wallMs: number, zone: string | number): number[] {
   return [...candidates].filter((ms) => wallClockAt(ms, zone) === wallMs).toSorted((a, b) => a - b);
 }
 
-/** Such as `2027-01-03 15:04:00.250 Europe/Berlin`. It has an offset where the zone would not be read as this moment. */
+/** Such as `2027-01-03 15:04:00.250 Europe/Berlin`. It has an offset where the zone would mean another moment. */
 export function zonedText(ms: number, zone: string): string {
   const wallMs = wallClockAt(ms, zone);
   const minutes = (wallMs - ms) / 60_000;

@@ -117,11 +117,11 @@ test('a time of day alone is the last such time, also in the repeated hour', () 
   expect(parseTime('02:45', Date.parse('2026-10-25T01:10Z'), ZONE).ms).toBe(Date.parse('2026-10-25T00:45Z'));
 });
 
-test('in UTC, a time of day that may be a past one of a zone further east is refused', () => {
+test('in UTC, a time of day that may be a past one of a zone further east is marked', () => {
   const now = Date.parse('2027-01-04T13:20Z');
-  expect(() => parseTime('14:04', now, 'UTC')).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
-  expect(parseTime('13:04', now, 'UTC').ms).toBe(Date.parse('2027-01-04T13:04Z'));
-  expect(parseTime('23:50', Date.parse('2027-01-04T00:10Z'), 'UTC').ms).toBe(Date.parse('2027-01-03T23:50Z'));
+  expect(parseTime('14:04', now, 'UTC')).toMatchObject({ ms: Date.parse('2027-01-03T14:04Z'), mayMeanToday: true });
+  expect(parseTime('13:04', now, 'UTC')).not.toHaveProperty('mayMeanToday');
+  expect(parseTime('23:50', Date.parse('2027-01-04T00:10Z'), 'UTC')).not.toHaveProperty('mayMeanToday');
 });
 
 test('the zone of this computer decides what an ambiguous abbreviation means', () => {

@@ -10,6 +10,8 @@ export interface TypedTime {
   readonly ms: number;
   /** The local time zone, if the text needed a zone and named none. */
   readonly assumedZone?: string | undefined;
+  /** Whether a time of day was read as yesterday in UTC, although it has come today in a zone further east. */
+  readonly mayMeanToday?: boolean;
 }
 
 const CHARACTERS_MAX = 100;
@@ -75,11 +77,8 @@ function parseText(given: string, nowMs: number, local: string | undefined): Typ
   const ms = momentOf(text, fields, local, nowMs);
   // Servers run in UTC, and their operators do not. East of UTC, a time of a few minutes ago would mean yesterday.
   const isYesterday = fields['day'] === undefined && ms < nowMs - (nowMs % DAY_MS);
-  if (local === 'UTC' && isYesterday && ms + DAY_MS <= nowMs + OFFSET_MS_MAX) {
-    const advice = `Add your zone, as in "${text} Europe/Berlin", or write "yesterday ${text}"`;
-    throw refusal(given, `has not come yet today in UTC, the zone of this computer. ${advice}`);
-  }
-  return { ms, assumedZone: local };
+  const mayMeanToday = local === 'UTC' && isYesterday && ms + DAY_MS <= nowMs + OFFSET_MS_MAX;
+  return { ms, assumedZone: local, ...(mayMeanToday && { mayMeanToday }) };
 }
 
 function durationOf(text: string): number {

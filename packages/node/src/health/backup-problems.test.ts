@@ -21,6 +21,10 @@ test.each([
   ['no point long after the start', [{ lastGoodMs: null, uptimeMs: 46 * MINUTE }], ['backup_overdue']],
   ['one member with another key', [{ keyId: 'a' }, { keyId: null }, { keyId: 'a' }], ['backup_not_shared']],
   ['the same failure on two members', [{ failure: 'full' }, { failure: 'full' }], ['backup_failing']],
+  ['damage that the writer has found', [{}, { isWriter: true, damage: 'lost' }], ['backup_damaged']],
+  ['damage that has ended', [{ damage: 'lost' }, { isWriter: true, damage: null }], []],
+  ['a store that refuses deletes', [{ pruneFailure: 'locked' }], ['backup_not_pruned']],
+  ['one member without the option', [{}, { droppedBackups: { to: null, lastPointMs: 0 } }], []],
 ])('%s', (_, members, kinds) => {
   const reports = members.map((own, at) => ({ id: at + 1, uptimeMs: MINUTE, ...own, backups: { ...WELL, ...own } }));
   expect(backupProblems(reports as unknown as NodeReport[], String).map(({ kind }) => kind)).toEqual(kinds);

@@ -1,9 +1,10 @@
-import type { BackupsReport } from '@flotilla/backups/internal';
+import type { BackupsReport, DroppedBackups } from '@flotilla/backups/internal';
 import type { NodeReport } from '@flotilla/client';
 import { type Problem, problem, timeText } from './problem.js';
 
 /** The last point is overdue after three intervals. Short intervals get this margin instead (ms). */
 const MARGIN_MS = 120_000;
+const DAY_MS = 86_400_000;
 
 /** The automatic backups of a cluster, from the reports of its members. */
 export interface BackupStanding extends Pick<
@@ -46,7 +47,7 @@ export function backupStanding(reports: readonly NodeReport[]): BackupStanding |
 
 export function backupProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): Problem[] {
   const standing = backupStanding(reports);
-  if (standing === undefined) return [];
+  if (standing === undefined) return droppedProblems(reports);
   const { lastGoodMs, ageMs, everyMs } = standing;
   const all = reportedIn(reports);
   const age = lastGoodMs === null ? 'there is no good point yet' : `the last good point is ${timeText(ageMs)} old`;
@@ -59,6 +60,15 @@ export function backupProblems(reports: readonly NodeReport[], nameOf: (node: nu
   }
   if (ageMs > everyMs + Math.max(2 * everyMs, MARGIN_MS))
     problems.push(problem('backup_overdue', `${age}, although backups should run every ${timeText(everyMs)}`));
+  // The other members hear of these only after a while.
+  const { damage, pruneFailure } = all.find(({ isWriter }) => isWriter) ?? current[0] ?? {};
+  if (typeof damage === 'string') {
+    const days = Math.ceil(standing.erasedWithinMs / DAY_MS);
+    const advice = `A lifecycle rule must neither delete nor archive objects that are younger than ${days} days`;
+    problems.push(problem('backup_damaged', `in ${standing.to}, ${damage}. ${advice}`));
+  }
+  if (typeof pruneFailure === 'string')
+    problems.push(problem('backup_not_pruned', `outdated backups cannot be deleted: ${pruneFailure}`));
   for (const { node, unreadable } of all) {
     const message = `${nameOf(node)} cannot read the backups: ${unreadable}. All members need the same bucket, or a folder that they share`;
     if (unreadable !== null) problems.push(problem('backup_not_shared', message, { nodes: [node] }));
@@ -68,6 +78,15 @@ export function backupProblems(reports: readonly NodeReport[], nameOf: (node: nu
   const differs = `the encryption key of ${nodes.map(nameOf).join(' and ')} is missing, or differs from that of the other members`;
   if (nodes.length > 0) problems.push(problem('backup_not_shared', differs, { nodes }));
   return problems;
+}
+
+function droppedProblems(reports: readonly NodeReport[]): Problem[] {
+  const [dropped] = reports.flatMap((report) => (report['droppedBackups'] as DroppedBackups | undefined) ?? []);
+  if (dropped === undefined) return [];
+  const last = `${new Date(dropped.lastPointMs).toJSON()}${dropped.to === null ? '' : `, in ${dropped.to}`}`;
+  const advice =
+    'Give the setting backupTo, or the option backups, again. If that is intended, run flotilla backup off';
+  return [problem('backup_dropped', `no member takes backups any more. The last point is from ${last}. ${advice}`)];
 }
 
 function reportedIn(reports: readonly NodeReport[]): Reported[] {

@@ -59,6 +59,9 @@ export const SEVERITIES = {
   backup_failing: 'warning',
   backup_overdue: 'warning',
   backup_not_shared: 'warning',
+  backup_damaged: 'warning',
+  backup_not_pruned: 'warning',
+  backup_dropped: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;

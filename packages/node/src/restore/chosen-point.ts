@@ -1,5 +1,11 @@
 import { stat } from 'node:fs/promises';
-import { type BackupPlace, openPoint, readRecord, type RestorePoint } from '@flotilla/backups/internal';
+import {
+  type BackupOrigin,
+  type BackupPlace,
+  openPoint,
+  readRecord,
+  type RestorePoint,
+} from '@flotilla/backups/internal';
 import type { FlotillaClient } from '@flotilla/client';
 import type { FlotillaError, Rule } from '@flotilla/errors';
 import { check, invalidArgument } from '@flotilla/errors/internal';
@@ -17,6 +23,7 @@ export interface ChosenPoint {
   /** For messages. */
   readonly name: string;
   readonly facts: BackupPoint;
+  readonly origin: BackupOrigin;
   readonly isInBucket: boolean;
   readonly bytes: RestorePoint['bytes'];
 }
@@ -89,6 +96,7 @@ export async function choosePoint(
   return {
     name: `${place.store.name} at ${new Date(timeMs).toJSON()}`,
     facts: { cluster: point.cluster, timeMs, isComplete, lastCompleteMs, assumedZone: time?.assumedZone, isAtInFuture },
+    origin: { to: place.store.name, folder: point.cluster, isEncrypted: place.encryptionKey !== undefined },
     isInBucket: isBucketLocation(location),
     bytes: (options) => point.bytes(options),
   };

@@ -22,6 +22,7 @@ import type { ChosenPoint } from './chosen-point.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
+import { withOrigin } from './with-origin.js';
 
 /** Options for `restoreBackup`. */
 export interface RestoreBackupOptions {
@@ -120,6 +121,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
+  const written =
+    typeof options.source === 'string' ? parts('writing') : withOrigin(parts('writing'), options.source.origin);
   const clusterId = await restoreCluster({
     ...(first as NonNullable<typeof first>),
     others,
@@ -128,7 +131,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     access: content.access,
     vshards: head.vshards,
     keyspaces: head.keyspaces,
-    groups: restoredGroups(abortable(parts('writing'), options.interruption?.() ?? signal), {
+    groups: restoredGroups(abortable(written, options.interruption?.() ?? signal), {
       content,
       nowMs: now,
       floor,

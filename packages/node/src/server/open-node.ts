@@ -10,7 +10,8 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
-import { hostBackupsOf, type MemberBackups, startBackups } from '../backups/member-backups.js';
+import { droppedStatus, hostBackupsOf } from '../backups/host-backups.js';
+import { type MemberBackups, startBackups } from '../backups/member-backups.js';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
@@ -144,11 +145,12 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     certificate: reloader?.status() ?? null,
     memory: memoryStatus(groups),
     ...(backups && { backups: backups.report() }),
+    ...(config.backups === undefined && droppedStatus(groups, node.clusterId ?? null)),
   });
   // The published options of a node leave these out.
   const unpublished = { programNeeds: files, hostBackups: hostBackupsOf(() => ({ gateway, backups }), runtime) };
   const events = stack.use(new EventLog(logger, runtime));
-  const { node, endpoint } = stack.use(
+  const { node, endpoint }: Pick<OpenNode, 'node' | 'endpoint'> = stack.use(
     await startKvNode({
       config: withCertifiedId(config.node, identity),
       transports,

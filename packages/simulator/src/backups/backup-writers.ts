@@ -60,7 +60,10 @@ export async function runWriters(name: string, parts: WriterParts, end: AbortSig
         runtime,
         software: 'simulator',
         log(_level, event, { error }) {
-          const isExpected = event === 'backup.failed' && isFlotillaError(error) && error.code !== 'Internal';
+          const isExpected =
+            ['backup.failed', 'backup.not_pruned'].includes(event) &&
+            isFlotillaError(error) &&
+            error.code !== 'Internal';
           if (error !== undefined && !isExpected) parts.failed(error);
           if (event === 'backup.folder_changed') parts.failed(new Error('a writer takes its own cluster for a copy'));
         },

@@ -16,7 +16,7 @@ export {
   runtimesInUse,
   serverPermissions,
 } from './runtimes.js';
-export { findSeaweedFs, type S3Server, startS3Server } from './s3-server.js';
+export { findRclone, findSeaweedFs, type S3Server, startRclone, startS3Server } from './s3-server.js';
 export { Server, type ServerOptions, type Settings } from './server.js';
 export { smallDisk } from './small-disk.js';
 export { leaderOf, type ServerStatus, statusAt, statusesAt, whyBehind, whyUnsettled } from './status.js';

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { AwsClient } from 'aws4fetch';
 import { freePorts } from './ports.js';
@@ -27,8 +27,17 @@ const SOCKET_FOLDER = '/tmp';
 
 /** The program of SeaweedFS, on the PATH or where `.ci/install-tools e2e` puts it. */
 export function findSeaweedFs(): string | undefined {
+  return findProgram('weed');
+}
+
+/** The same for rclone. */
+export function findRclone(): string | undefined {
+  return findProgram('rclone');
+}
+
+function findProgram(name: string): string | undefined {
   const folders = [join(repository, '.nx/tools/bin'), ...(process.env['PATH'] ?? '').split(delimiter)];
-  return folders.map((folder) => join(folder, 'weed')).find((path) => existsSync(path));
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
 /** Starts SeaweedFS without telemetry and without the environment of this process. Resolves once it stores objects. */
@@ -49,15 +58,8 @@ export async function startS3Server(): Promise<S3Server> {
     inheritEnv: false,
     env: { HOME: folder.path, TMPDIR: folder.path, AWS_EC2_METADATA_DISABLED: 'true' },
   });
-  const host = `127.0.0.1:${ports[0]}`;
-  const url = `http://${host}/backups`;
-  const client = new AwsClient({ ...CREDENTIALS, service: 's3', retries: 0 });
   const s3: S3Server = {
-    url,
-    host,
-    credentials: CREDENTIALS,
-    env: { FLOTILLA_BACKUP_ACCESS_KEY_ID: accessKeyId, FLOTILLA_BACKUP_SECRET_ACCESS_KEY: secretAccessKey },
-    fetch: async (path, init) => await client.fetch(path === '' ? url : `${url}/${path}`, init),
+    ...bucketAt(`127.0.0.1:${ports[0]}`),
     async [Symbol.asyncDispose]() {
       await server[Symbol.asyncDispose]();
       const ownSocket = new RegExp(`^seaweedfs-\\w+-grpc-(${ports.join('|')})\\.sock$`);
@@ -65,23 +67,67 @@ export async function startS3Server(): Promise<S3Server> {
       await folder[Symbol.asyncDispose]();
     },
   };
-  const succeeds = (path: string, init: RequestInit): Promise<boolean> =>
-    s3.fetch(path, init).then(
-      ({ ok }) => ok,
-      () => false,
-    );
   try {
-    await server.until('SeaweedFS creates a bucket', () => succeeds('', { method: 'PUT' }));
+    await server.until('SeaweedFS creates a bucket', () => succeeds(s3, '', { method: 'PUT' }));
     // It may accept one object at once, and then takes 13 s to create its volumes.
     for (const name of ['first', 'second']) {
-      await server.until('SeaweedFS stores an object', () => succeeds(name, { method: 'PUT', body: name }));
-      await server.until('SeaweedFS deletes an object', () => succeeds(name, { method: 'DELETE' }));
+      await server.until('SeaweedFS stores an object', () => succeeds(s3, name, { method: 'PUT', body: name }));
+      await server.until('SeaweedFS deletes an object', () => succeeds(s3, name, { method: 'DELETE' }));
     }
     return s3;
   } catch (error) {
     await s3[Symbol.asyncDispose]();
     throw error;
   }
+}
+
+/** Starts `rclone serve s3` on a temporary folder, without the environment of this process. */
+export async function startRclone(): Promise<S3Server> {
+  const program = findRclone();
+  if (program === undefined) throw new Error('rclone is not installed: run .ci/install-tools e2e');
+  const host = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const folder = await temporaryFolder();
+  await mkdir(join(folder.path, 'buckets/backups'), { recursive: true });
+  const keys = `${CREDENTIALS.accessKeyId},${CREDENTIALS.secretAccessKey}`;
+  const server = new Subprocess(program, ['serve', 's3', '--addr', host, '--auth-key', keys, 'buckets'], {
+    cwd: folder.path,
+    inheritEnv: false,
+    env: { HOME: folder.path, TMPDIR: folder.path },
+  });
+  const s3: S3Server = {
+    ...bucketAt(host),
+    async [Symbol.asyncDispose]() {
+      await server[Symbol.asyncDispose]();
+      await folder[Symbol.asyncDispose]();
+    },
+  };
+  try {
+    await server.until('rclone lists the bucket', () => succeeds(s3, '?list-type=2', {}));
+    return s3;
+  } catch (error) {
+    await s3[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+function bucketAt(host: string): Omit<S3Server, typeof Symbol.asyncDispose> {
+  const url = `http://${host}/backups`;
+  const { accessKeyId, secretAccessKey } = CREDENTIALS;
+  const client = new AwsClient({ ...CREDENTIALS, service: 's3', retries: 0 });
+  return {
+    url,
+    host,
+    credentials: CREDENTIALS,
+    env: { FLOTILLA_BACKUP_ACCESS_KEY_ID: accessKeyId, FLOTILLA_BACKUP_SECRET_ACCESS_KEY: secretAccessKey },
+    fetch: async (path, init) => await client.fetch(path === '' ? url : `${url}/${path}`, init),
+  };
+}
+
+function succeeds(s3: S3Server, path: string, init: RequestInit): Promise<boolean> {
+  return s3.fetch(path, init).then(
+    ({ ok }) => ok,
+    () => false,
+  );
 }
 
 function argumentsOf(folder: string, ports: readonly number[]): string[] {

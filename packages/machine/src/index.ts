@@ -38,4 +38,10 @@ export type {
 export type { Member, MemberOfMachines } from './member.js';
 export type { Machines } from './named-machines.js';
 export type { TimerFailure } from './timers/timer-failure.js';
-export type { CopyFromOptions, CopyToOptions, RestoreReport, TenantCopies } from './databases/tenant-copies.js';
+export type {
+  CopyFromOptions,
+  CopyToOptions,
+  PendingMigration,
+  RestoreReport,
+  TenantCopies,
+} from './databases/tenant-copies.js';

@@ -22,8 +22,16 @@ export { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from './server/share
 export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';
 export { collectGarbage } from './memory/garbage-collection.js';
-export { copyFileToTenant, copyTenantToFile } from './tenants/tenant-copies.js';
 export { PATIENCE_MS } from './backups/bucket-request.js';
+export { type ExtractedFile, TenantBackup } from './tenants/tenant-backup.js';
+export {
+  type CopiedIn,
+  copyFileToTenant,
+  copyTenantToFile,
+  type HistoryReader,
+  migrationsLackedBy,
+  restoreExtracted,
+} from './tenants/tenant-copies.js';
 export { localZone, zonedText } from './backups/time-zones.js';
 export { parseTime } from './backups/typed-time.js';
 export { BackupInput } from './restore/backup-input.js';

@@ -38,6 +38,7 @@ export { brokenReferences, checkDrop, checkNoWorse } from './migrations/foreign-
 export { checkHistory } from './migrations/history-guard.js';
 export { type Migration, migrationOf, readMigrations } from './migrations/migration-files.js';
 export { baselineTooHigh, runElsewhere } from './migrations/foreign-histories.js';
+export { historyInFile } from './migrations/history-in-file.js';
 export { upPartOf } from './migrations/up-part.js';
 export { actionOf, type Step, stepsOf, switchesKeysOff } from './migrations/migration-steps.js';
 export {

@@ -59,6 +59,7 @@ export {
   NO_KEY,
   publicKeyOf,
   recordIn,
+  recordsPrefixOf,
   storedKeyOfTenant,
   tenantOfStoredKey,
   type TenantRecord,
@@ -66,6 +67,12 @@ export {
 export { copyOfTenant, replaceTenant, type SourceFile } from './admin/admin-requests.js';
 export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './admin/tenant-rows.js';
 export { restoreFromBackup } from './admin/restore-from-backup.js';
+export {
+  type GivenMigrations,
+  givenMigrations,
+  migrationLines,
+  pendingMigrations,
+} from './admin/pending-migrations.js';
 export { setsTimers, timerWarning } from './admin/missing-timers.js';
 export { vacuumTenant } from './admin/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './admin/tenant-facts.js';
@@ -76,7 +83,15 @@ export { type Read, readAhead } from './backup/read-ahead.js';
 export { HASH_BYTES } from './format/kept-pages.js';
 export { STEP_PAGES } from './healing/file-reading.js';
 export { restoredTenants } from './backup/restored-tenants.js';
-export { extractTenant } from './backup/tenant-in-backup.js';
+export { type BackupContents, contentsOf, keptParts } from './backup/backup-contents.js';
+export {
+  type ExtractedTenant,
+  extractTenant,
+  extractTenants,
+  noGoodCopy,
+  notInBackup,
+  type PageTarget,
+} from './backup/tenant-in-backup.js';
 export { writeTenants } from './backup/write-tenants.js';
 export { keepTenantsForRecovery } from './tenant-groups.js';
 export { readPages } from './files/read-pages.js';

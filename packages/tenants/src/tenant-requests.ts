@@ -29,6 +29,7 @@ import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantOperations } from './leader/tenant-operations.js';
 import type { Uploads } from './leader/uploads.js';
 import { BELOW_LEVEL, NOT_AN_ADMIN_REQUEST, ADMIN_WRITE } from './admin/admin-formats.js';
+import { givenMigrationsOf } from './admin/pending-migrations.js';
 import { type DatabaseMember, groupOfInstance } from './tenant-member.js';
 
 export interface RequestParts {
@@ -236,11 +237,16 @@ export class TenantRequests {
   }
 
   #adminWrite(request: CallRequest, address: TenantAddress, { args }: Call): void {
-    const { uploads, queues } = this.#parts;
+    const { uploads, queues, deploys } = this.#parts;
     const write = decode(ADMIN_WRITE, args, NOT_AN_ADMIN_REQUEST);
     if (write.kind === 'vacuum') return queues.write(address, { request: endingOnce(request), task: write });
+    const reply = (outcome: unknown): void => request.answer(okResult(resultOf([returned(outcome)])));
+    if (write.kind === 'migrations') {
+      deploys.checkAccepted();
+      deploys.checkMayRun(address.group);
+      return reply(givenMigrationsOf(deploys.newestFor(address.group), deploys.reverted));
+    }
     const { id } = write;
-    const reply = (outcome: boolean | string): void => request.answer(okResult(resultOf([returned(outcome)])));
     if (write.kind === 'upload') return reply(uploads.add(id, write.offset, write.bytes));
     const isRestore = write.kind === 'restore';
     if (isRestore && !this.#parts.operations.work.mayRestore()) return reply(BELOW_LEVEL);
@@ -263,7 +269,7 @@ export class TenantRequests {
       queues.write(address, {
         request: ending,
         task: { kind: 'replace', path, baseline: isRestore ? 0 : write.baseline, savedWork },
-        given: this.#parts.deploys.newestFor(address.group),
+        given: deploys.newestFor(address.group),
       });
     } catch (error) {
       ending.fail(error);

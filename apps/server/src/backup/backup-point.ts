@@ -121,10 +121,19 @@ function factsJson({ cluster, timeMs, isComplete, lastCompleteMs, assumedZone, i
 export async function withPointProgress<T>(
   source: string | ChosenPoint,
   { json }: PointOptions,
-  work: (onProgress: (progress: RestoreProgress) => void) => Promise<T>,
+  work: (onProgress: (progress: RestoreProgress) => void, clear: () => void) => Promise<T>,
 ): Promise<T> {
   using counter = progressCounter(typeof source !== 'string' && json !== true);
-  return await work(({ stage, doneBytes, totalBytes = doneBytes }) =>
-    counter.show(`${byteSize(doneBytes)} of ${byteSize(totalBytes)} ${stage === 'reading' ? 'read' : 'written'}`),
+  return await work(
+    ({ stage, doneBytes, totalBytes = doneBytes }) =>
+      counter.show(`${byteSize(doneBytes)} of ${byteSize(totalBytes)} ${stage === 'reading' ? 'read' : 'written'}`),
+    () => counter.clear(),
   );
+}
+
+/** As in "by the point of …"; empty for a file. */
+export function byPointText(source: string | ChosenPoint): string {
+  if (typeof source === 'string') return '';
+  const { cluster, timeMs, assumedZone } = source.facts;
+  return ` by the point of ${timeText(timeMs, assumedZone)}, of cluster ${cluster}`;
 }

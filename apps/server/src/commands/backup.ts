@@ -26,6 +26,7 @@ import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
+import { backupExtractCommand } from './backup-extract.js';
 import { backupListCommand } from './backup-list.js';
 import { backupNowCommand } from './backup-now.js';
 import { backupOffCommand } from './backup-off.js';
@@ -54,7 +55,8 @@ export function backupCommand(): Command {
     .addCommand(backupNowCommand())
     .addCommand(backupOffCommand())
     .addCommand(backupListCommand())
-    .addCommand(inspectCommand());
+    .addCommand(inspectCommand())
+    .addCommand(backupExtractCommand());
 }
 
 async function backup(path: string, options: BackupOptions): Promise<void> {

@@ -1,48 +1,25 @@
-import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import type { FlotillaClient, NodeReport } from '@flotilla/client';
+import type { FlotillaClient } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { invalidArgument } from '@flotilla/errors/internal';
-import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
+import { idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
+import { copyTenantToFile } from '@flotilla/node/internal/server';
 import {
-  databaseTotals,
-  groupList,
-  idAndName,
-  nodeNames,
-  reportsOf,
-  type TenantTotals,
-} from '@flotilla/node/internal/health';
-import { copyFileToTenant, copyTenantToFile } from '@flotilla/node/internal/server';
-import {
-  DEFAULT_MACHINE,
   TENANT_SORTS,
   TOP_TENANTS_INTERVAL_MS_MAX,
   TOP_TENANTS_MAX,
   type TopTenantsQuestion,
 } from '@flotilla/protocol/internal';
-import { vshardOfKey } from '@flotilla/routing';
 import {
   checkTenantKey,
   factsOfTenant,
-  headOfTenant,
   type TenantFacts,
   tenantName,
   tenantPage,
   vacuumTenant,
 } from '@flotilla/tenants/internal';
 import { type Command, Option } from 'commander';
-import {
-  openSource,
-  PLACE_HELP,
-  pointJson,
-  pointLines,
-  type PointOptions,
-  timeText,
-  withPointOptions,
-  withPointProgress,
-} from '../backup/backup-point.js';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
@@ -51,15 +28,20 @@ import { byteSize } from '../output/numbers.js';
 import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
 import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { type TenantFigure, tenantFigures } from '../top/tenant-figures.js';
-import { restoreLines } from './machine-text.js';
 import { migrateAll } from './migrate-all.js';
+import { copyFromCommand } from './tenant-copy-from.js';
+import {
+  checkDatabase,
+  checkGroups,
+  groupOfTenant,
+  KEY_HELP,
+  subcommand,
+  type TenantOptions,
+  withTenants,
+} from './tenant-options.js';
+import { tenantRestoreCommand } from './tenant-restore.js';
 
-const KEY_HELP = 'the key of the tenant, if it has one';
 const PAGE_TENANTS = 256;
-
-interface TenantOptions extends ConnectionOptions {
-  readonly database?: string;
-}
 
 interface ListOptions extends TenantOptions {
   readonly prefix?: string;
@@ -75,13 +57,14 @@ interface ChangeOptions extends TenantOptions {
 export function tenantCommand(): Command {
   return commandGroup(
     'tenant',
-    'list, measure, copy, replace, remove, vacuum and migrate the SQLite databases of tenants',
+    'list, measure, copy, replace, restore, remove, vacuum and migrate the SQLite databases of tenants',
     [
       listCommand(),
       topCommand(),
       showCommand(),
       copyToCommand(),
       copyFromCommand(),
+      tenantRestoreCommand(),
       removeCommand(),
       vacuumCommand(),
       subcommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
@@ -118,17 +101,6 @@ function listCommand(): Command {
         }
       }),
     );
-}
-
-/** @throws {FlotillaError} InvalidArgument */
-function checkGroups({ layout }: FlotillaClient, groups: readonly number[]): void {
-  const unknown = groups.find((group) => !layout.groups.includes(group));
-  if (unknown !== undefined)
-    throw invalidArgument('group', `there is no group ${unknown}; the tenants are in ${groupList(layout.groups)}`);
-}
-
-function groupOfTenant(client: FlotillaClient, key: string): number {
-  return client.layout.vshards[vshardOfKey(headOfTenant(key))] as number;
 }
 
 function topCommand(): Command {
@@ -215,73 +187,6 @@ function copyToCommand(): Command {
     );
 }
 
-function copyFromCommand(): Command {
-  return withPointOptions(
-    subcommand('copy-from', 'create a tenant from a SQLite file or a backup, or replace it in one step'),
-  )
-    .argument('<file>', `a database that no program has open, a file of flotilla backup, or ${PLACE_HELP}`)
-    .argument('[key]', KEY_HELP)
-    .option(
-      '--baseline <n>',
-      'how many of the first migrations it has, if no tool has noted that in it',
-      wholeNumber(0),
-      0,
-    )
-    .option('--source-key <key>', 'the tenant to take from a backup, if it has another key there')
-    .option('--yes', 'replace a tenant that exists; without it, ask')
-    .action(
-      (
-        file: string,
-        given: string | undefined,
-        options: ChangeOptions & PointOptions & { readonly baseline: number; readonly sourceKey?: string },
-      ) =>
-        withTenants(options, async (client, database, totals) => {
-          const key = checkTenantKey(given, database);
-          const replaced = (await factsOfTenant(client, key)) !== undefined;
-          const source = await openSource(file, options, client);
-          const from = typeof source === 'string' ? resolve(source) : source;
-          const by =
-            typeof from === 'string'
-              ? ''
-              : ` by the point of ${timeText(from.facts.timeMs, from.facts.assumedZone)}, of cluster ${from.facts.cluster}`;
-          if (replaced && !(await confirmed(`Replace ${tenantName(key)}${by}?`, options))) return;
-          const { bytes, warning, report } = await withPointProgress(from, options, (onProgress) =>
-            copyFileToTenant(
-              callerPartsOf(client),
-              key,
-              {
-                from,
-                onProgress,
-                baseline: options.baseline,
-                sourceKey: options.sourceKey,
-                scratch: tmpdir(),
-                setsTimers: totals?.setsTimers === true,
-              },
-              { signal: interruption() },
-            ),
-          );
-          if (warning !== undefined) warn(printable(warning));
-          printResult(
-            options,
-            {
-              file,
-              key: given ?? null,
-              bytes,
-              replaced,
-              warning,
-              ...(report && { restored: jsonFormOf(report) }),
-              ...pointJson(from),
-            },
-            [
-              ...pointLines(from),
-              `${replaced ? 'replaced' : 'created'} ${tenantName(key)}`,
-              ...(report === undefined ? [] : restoreLines(report)),
-            ],
-          );
-        }),
-    );
-}
-
 function removeCommand(): Command {
   return subcommand('remove', 'delete a tenant from the disks of all members')
     .argument('[key]', KEY_HELP)
@@ -316,39 +221,4 @@ async function existing(client: FlotillaClient, key: string): Promise<TenantFact
   const facts = await factsOfTenant(client, key);
   if (facts === undefined) throw new NotFound(`${tenantName(key)} does not exist; see flotilla tenant list`);
   return facts;
-}
-
-function subcommand(name: string, description: string): Command {
-  return clusterCommand(name, description).option(
-    '--database <name>',
-    'its name in machines; needed if the cluster has several',
-  );
-}
-
-/** Under any other name than that of a database, the same keys name the instances of a machine. */
-function withTenants(
-  options: TenantOptions,
-  work: (client: FlotillaClient, database: string, totals: TenantTotals | undefined) => Promise<void>,
-): Promise<void> {
-  return withClient(options, async (client) => {
-    const reports = reportsOf(await client.admin.statuses());
-    const all = databaseTotals(reports);
-    const names = Object.keys(all);
-    const { database = names.length === 1 ? (names[0] as string) : DEFAULT_MACHINE } = options;
-    checkDatabase(reports, database);
-    await work(client, database, all[database]);
-  });
-}
-
-/** @param database Undefined for any. @throws {FlotillaError} InvalidArgument */
-function checkDatabase(reports: readonly NodeReport[], database: string | undefined): void {
-  if (reports.length === 0) return;
-  const names = Object.keys(databaseTotals(reports));
-  if (names.length === 0)
-    throw invalidArgument(
-      'endpoints',
-      'this cluster has no tenants, since its members run no result of defineDatabase',
-    );
-  if (database !== undefined && !names.includes(database))
-    throw invalidArgument('database', `give --database with one of ${names.join(', ')}`);
 }

@@ -9,3 +9,8 @@ export function groupsText(groups: readonly number[]): string {
 export function keysText(count: number): string {
   return `${count} key${count === 1 ? '' : 's'}`;
 }
+
+/** `1 tenant`, or `2 tenants`. */
+export function tenantsText(count: number): string {
+  return `${count} tenant${count === 1 ? '' : 's'}`;
+}

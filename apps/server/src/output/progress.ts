@@ -66,16 +66,18 @@ export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft
  * Shows on standard error how far work of unknown size has come. A terminal gets one line that is rewritten and finally
  * removed; a log gets a line every few seconds.
  */
-export function progressCounter(isWanted: boolean): Disposable & { show(text: string): void } {
+export function progressCounter(isWanted: boolean): Disposable & { show(text: string): void; clear(): void } {
   const { isTTY } = process.stderr;
   let shownAt = performance.now();
   const write = (text: string): void => void (isWanted && process.stderr.write(text));
+  const clear = (): void => void (isTTY && write(CLEAR_LINE));
   return {
+    clear,
     show: (text) => {
       if (performance.now() - shownAt < (isTTY ? POLL_MS : LOG_EVERY_MS)) return;
       shownAt = performance.now();
       write(isTTY ? `${CLEAR_LINE}${text}` : `flotilla: so far ${text}\n`);
     },
-    [Symbol.dispose]: () => void (isTTY && write(CLEAR_LINE)),
+    [Symbol.dispose]: clear,
   };
 }

@@ -15,6 +15,21 @@ export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'>, Poi
   readonly sourceKey?: string | undefined;
   /** Called while a point of automatic backups is read. */
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
+  /**
+   * Called before anything is replaced, if migrations will run on the rows of a backup or of an earlier copy. Throw to
+   * cancel. Without this option, the process gets the warning `FLOTILLA_MIGRATIONS`.
+   */
+  readonly onMigrations?: ((migrations: readonly PendingMigration[]) => void | Promise<void>) | undefined;
+}
+
+/** A migration that runs on restored rows, since the backup is older than it. */
+export interface PendingMigration {
+  /** As the line `-- flotilla: edited from ID` takes it. */
+  readonly id: string;
+  /** Its file, or its place in the list. */
+  readonly label: string;
+  /** The first 400 characters of its SQL, in one line. */
+  readonly sql: string;
 }
 
 /** What has become of the timers and effects of a tenant that was restored from a backup. */

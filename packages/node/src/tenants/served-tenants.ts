@@ -6,6 +6,7 @@ import { backupStream } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, overloaded } from '@flotilla/errors/internal';
+import type { PendingMigration } from '@flotilla/machine';
 import type { EventStream, ServedDatabases, ServedTenants } from '@flotilla/http/internal';
 import { storageError } from '@flotilla/storage-node/internal';
 import {
@@ -67,9 +68,17 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
         await writeFile(path, file, { mode: 0o600 }).catch((error: unknown) => {
           throw error instanceof Error && 'syscall' in error ? storageError('write', path, error) : error;
         });
-        const release = databases.get(name)?.runner.code.release;
-        const source = { from: path, baseline, scratch, setsTimers: release !== undefined && setsTimers(release) };
-        return (await copyFileToTenant(parts, key, source, {})).warning;
+        const { release, historyInFile } = databases.get(name)?.runner.code ?? {};
+        const warnings: string[] = [];
+        const mayReplace = async (pending: readonly PendingMigration[]): Promise<boolean> => {
+          if (pending.length > 0)
+            warnings.push(`migrations have run on its rows: ${pending.map(({ label }) => label).join(', ')}`);
+          return true;
+        };
+        const source = { from: path, baseline, scratch, historyInFile, mayReplace };
+        const mayHaveTimers = release !== undefined && setsTimers(release);
+        const { warning } = (await copyFileToTenant(parts, key, { ...source, setsTimers: mayHaveTimers }, {})) ?? {};
+        return [...(warning === undefined ? [] : [warning]), ...warnings].join('. ') || undefined;
       } catch (error) {
         if (!isFlotillaError(error, 'InvalidArgument')) throw error;
         throw invalidArgument('body', error.details.reason.replaceAll(path, 'the file'));

@@ -15,8 +15,15 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
-import type { TenantCopies } from '@flotilla/machine';
-import { checkTenantKey, ownTenants, setsTimers, vacuumTenant } from '@flotilla/tenants/internal';
+import type { PendingMigration, TenantCopies } from '@flotilla/machine';
+import {
+  checkTenantKey,
+  migrationLines,
+  ownTenants,
+  setsTimers,
+  tenantName,
+  vacuumTenant,
+} from '@flotilla/tenants/internal';
 import { waitingForStart, whenServing } from '../embedded/wait-for-start.js';
 import { parsePath } from '../files/parse-path.js';
 import { choosePoint, fileAt, LOCATION, POINT_OPTION_NAMES } from '../restore/chosen-point.js';
@@ -26,6 +33,7 @@ import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 /** How long a call that needs this member's migrations waits for their check by default (ms). */
 const READY_MS = 60_000;
 const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
+const COPY_FROM_RULES = { baseline: WHOLE, sourceKey: TEXT, onProgress: FUNCTION, onMigrations: FUNCTION };
 
 /** What `member.machine(name)` gives for a database. */
 export function tenantsOnMember(name: string, started: StartedNode): Tenants<TenantTypes> & TenantCopies {
@@ -68,8 +76,10 @@ export function tenantsOnMember(name: string, started: StartedNode): Tenants<Ten
     copyFrom: (path, given = {}) =>
       gate.run(async () => {
         check('path', path, LOCATION);
-        checkCopy(given, { baseline: WHOLE, sourceKey: TEXT, onProgress: FUNCTION }, POINT_OPTION_NAMES);
-        const { key, baseline = 0, sourceKey, onProgress, at, cluster, credentials, encryptionKey, ...wait } = given;
+        checkCopy(given, COPY_FROM_RULES, POINT_OPTION_NAMES);
+        const { key, baseline = 0, sourceKey, onProgress, onMigrations, ...rest } = given;
+        const { at, cluster, credentials, encryptionKey, ...wait } = rest;
+        const qualified = checkTenantKey(key, name);
         const choice = { at, cluster, credentials, encryptionKey };
         await untilAccepted(wait);
         const connected = await client(wait);
@@ -82,17 +92,24 @@ export function tenantsOnMember(name: string, started: StartedNode): Tenants<Ten
           sourceKey,
           scratch: files.scratch,
           setsTimers: setsTimers(database.runner.code.release),
+          historyInFile: database.runner.code.historyInFile,
+          async mayReplace(pending: readonly PendingMigration[]): Promise<boolean> {
+            if (pending.length > 0) await (onMigrations ?? warnerFor(qualified))(pending);
+            return true;
+          },
         };
-        const { warning, report } = await copyFileToTenant(
-          callerPartsOf(connected),
-          checkTenantKey(key, name),
-          source,
-          wait,
-        );
+        const { warning, report } = (await copyFileToTenant(callerPartsOf(connected), qualified, source, wait)) ?? {};
         if (warning !== undefined) process.emitWarning(warning, { code: 'FLOTILLA_TIMERS' });
         return report === undefined || typeof from === 'string' ? report : { ...report, point: from.facts };
       }),
   };
+}
+
+function warnerFor(key: string): (pending: readonly PendingMigration[]) => void {
+  return (pending) =>
+    process.emitWarning(`for ${tenantName(key)}, ${migrationLines(pending).join('\n')}`, {
+      code: 'FLOTILLA_MIGRATIONS',
+    });
 }
 
 /** @param others The options that are checked where they are read */

@@ -47,11 +47,15 @@ export class TenantMigrations {
    */
   run(connection: PlainConnection, subject: string, { given = this.own, reverted }: MigrationChoice = {}): void {
     connection.ownScript(CREATE_HISTORY);
-    const { pending, conflict } = compareTenantHistory(this.#historyOf(connection), given.migrations, reverted);
+    const { pending, unknown, conflict } = compareTenantHistory(
+      this.#historyOf(connection),
+      given.migrations,
+      reverted,
+    );
     const at = (index: number): MigrationScript => given.migrations[index] as MigrationScript;
     if (conflict !== undefined)
       throw invalidConfig(at(conflict.at).label, `for ${subject}, it ${conflictText(conflict.ran)}`);
-    for (const { label, text } of pending.map(at)) {
+    for (const { label, text, schemaChanges } of pending.map(at)) {
       try {
         this.#runOne(connection, text);
       } catch (cause) {
@@ -60,7 +64,11 @@ export class TenantMigrations {
           connection.failure === undefined
             ? (cause as Error).message
             : 'it needs more space than the disk or twice tenantBytesMax';
-        throw invalidConfig(label, `failed for ${subject}, and was rolled back: ${reason}`, { cause });
+        const alike = unknown.find((ran) => ran.schemaChanges.some((change) => schemaChanges.includes(change)));
+        const advice =
+          alike &&
+          `. It has run a migration with the same change. If yours corrects that one, give it the line "-- flotilla: edited from ${alike.id}"`;
+        throw invalidConfig(label, `failed for ${subject}, and was rolled back: ${reason}${advice ?? ''}`, { cause });
       }
     }
   }

@@ -4,7 +4,7 @@ import type { Effects } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
-export type { CopyFromOptions, CopyToOptions, RestoreReport } from '@flotilla/machine';
+export type { CopyFromOptions, CopyToOptions, PendingMigration, RestoreReport } from '@flotilla/machine';
 
 /**
  * `this` in an effect of a database. Within `defineDatabase` it is inferred. An effect in a module of its own declares

@@ -21,7 +21,9 @@ export type AdminWrite =
       readonly size: number;
       readonly workId: string;
       readonly workSize: number;
-    };
+    }
+  /** From release 0.11. It changes nothing. Its outcome is the `GivenMigrations` of a file that replaces the tenant. */
+  | { readonly kind: 'migrations' };
 
 /** The outcome of a restore while the cluster is below level 10. */
 export const BELOW_LEVEL = 'below level';
@@ -33,4 +35,5 @@ export const ADMIN_WRITE: Codec<AdminWrite> = union('admin request for a tenant'
   replace: [1, { id, size: varint, baseline: varint }],
   vacuum: [2, {}],
   restore: [3, { id, size: varint, workId: id, workSize: varint }],
+  migrations: [4, {}],
 });

@@ -126,7 +126,12 @@ async function sendWithFiles(
   );
 }
 
-function sendAdminWrite(parts: CallerParts, key: string, write: AdminWrite, wait: InstanceOptions): Promise<unknown> {
+export function sendAdminWrite(
+  parts: CallerParts,
+  key: string,
+  write: AdminWrite,
+  wait: InstanceOptions,
+): Promise<unknown> {
   return sendAdminRequest(parts, 'call', key, { name: write.kind, args: encode(ADMIN_WRITE, write) }, wait);
 }
 

@@ -2,7 +2,7 @@
 // change is refused if any such part would end with a skipped or doubled migration, or with another schema.
 import { invalidConfig } from '@flotilla/errors/internal';
 import { type DeployRecord, recordedMigrationsOf } from './deploy-record.js';
-import { compareHistory, conflictText, type MigrationIdentity } from './migration-identity.js';
+import { compareHistory, conflictText, type MigrationIdentity, UNLESS_IT_DAMAGES } from './migration-identity.js';
 import type { MigrationScript, Release } from './release.js';
 
 /** Ends the errors that a developer meets by editing a migration, or by switching branches. */
@@ -49,6 +49,18 @@ export function checkAgainst(
 }
 
 /**
+ * The record without the reverted migrations that no tenant has any more, since each was restored or removed. Undefined
+ * if that changes nothing, or if a member may still run them.
+ *
+ * @param migrationsMax The most migrations that any tenant was given
+ */
+export function withoutUnusedMigrations(record: DeployRecord, migrationsMax: number): DeployRecord | undefined {
+  if (Object.values(record.members).some(({ release }) => release !== record.release)) return undefined;
+  const reverted = record.reverted.filter(({ position = 0 }) => position < migrationsMax);
+  return reverted.length === record.reverted.length ? undefined : { ...record, reverted };
+}
+
+/**
  * A tenant that has run an earlier text of a migration knows it by its name, unless a mark has the id of that text.
  * Under another name, the migration would run there again.
  *
@@ -92,7 +104,8 @@ function checkBesideReverted(migration: MigrationScript, reverted: readonly Migr
     if (change !== undefined) {
       const reason =
         `repeats a change (${change}) of the migration ${nameOf(ran)}, which was taken back, and would fail for the tenants that have run it. ` +
-        `Bring that one back as it was, and add the rest after it. If yours copes with both kinds of tenants, give it the line "-- flotilla: reverted ${ran.id}"`;
+        `If yours corrects that one, and gives the same schema, give it the line "-- flotilla: edited from ${ran.id}". It then runs only where that one has not, as on restored tenants. ` +
+        `If yours copes with both kinds of tenants, give it the line "-- flotilla: reverted ${ran.id}". Or put that one back as it was, and add the rest after it. ${UNLESS_IT_DAMAGES}`;
       throw conflictOf(migration, reason);
     }
     // The mark has found no earlier text, so the migration would also run where that one has.

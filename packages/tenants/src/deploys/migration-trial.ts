@@ -13,6 +13,7 @@ import { SCHEMAS_DIFFER } from '../leader/runner.js';
 import { copyOfTenant } from '../admin/admin-requests.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { ADVICE_FOR_DEVELOPERS } from './deploy-rules.js';
+import { UNLESS_IT_DAMAGES } from './migration-identity.js';
 
 /** So many tenants are tried, and at most so many more for their schemas. They are chosen among so many. */
 const SAMPLE = { size: 5, forSchemas: 10, among: 10_000 };
@@ -50,6 +51,14 @@ export async function someTenants(
     if (tenants.push({ key, pages: record.pages, schema: record.schema }) === SAMPLE.among) break;
   }
   return tenants;
+}
+
+/** The most migrations that any tenant of a database was given. It reads the records of all. */
+export async function mostMigrations(client: FlotillaClient, { database, signal }: DatabaseMember): Promise<number> {
+  let most = 0;
+  for await (const { value } of client.scan({ prefix: instancesPrefix(database) }, { signal }))
+    most = Math.max(most, recordIn(value)?.migrations ?? 0);
+  return most;
 }
 
 /** Tenants without rows prove nothing, so it takes them from the larger half. The smallest comes first. */
@@ -133,7 +142,8 @@ function twoSchemas(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
   const reason =
     `old tenants would end with another schema than new ones: ${cause.details.reason}. A migration does not run again ` +
     'where its earlier text has run, and going back undoes none. Put each migration that has run back as it was, and ' +
-    'make your change in a new one after them. If tenants differ already, add a migration that rebuilds what differs. ' +
+    `make your change in a new one after them. ${UNLESS_IT_DAMAGES}. Go back instead, and restore the tenants that ran it. ` +
+    'If tenants differ already, add a migration that rebuilds what differs. ' +
     ADVICE_FOR_DEVELOPERS;
   return invalidConfig('migrations', reason, { cause });
 }

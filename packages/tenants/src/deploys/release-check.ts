@@ -24,10 +24,10 @@ import {
   revertedTo,
   withDeploy,
 } from './deploy-record.js';
-import { checkAgainst, checkRenames } from './deploy-rules.js';
+import { checkAgainst, checkRenames, withoutUnusedMigrations } from './deploy-rules.js';
 import type { JointVerdict } from './joint-verdict.js';
 import type { KnownCalls } from './known-calls.js';
-import { someTenants, tryMigrations } from './migration-trial.js';
+import { mostMigrations, someTenants, tryMigrations } from './migration-trial.js';
 import type { Release } from './release.js';
 import { checkNotRenamed } from './renamed-database.js';
 
@@ -155,8 +155,7 @@ export class ReleaseCheck {
     const [member, release] = [this.#member, this.#release];
     const isNew = record !== undefined && isNewDeploy(record, release);
     const tenants = await someTenants(client, member);
-    if (record !== undefined && tenants.length > 0)
-      checkAgainst(record, release, (order) => member.runner.code.differsInOrder?.(order) === true);
+    if (record !== undefined && tenants.length > 0) await this.#checkAgainst(client, record);
     if (isNew) member.runner.code.checkTriggers?.(newMigrationsOf(record, release));
     if (tenants.length === 0) return;
     if (this.#hasPassedTrial) return;
@@ -165,6 +164,20 @@ export class ReleaseCheck {
     const deployed = isNew ? record.migrations.map(({ id }) => id) : undefined;
     await tryMigrations({ member, client, scratch: this.#scratch, reverted, deployed }, tenants);
     this.#hasPassedTrial = true;
+  }
+
+  /** A team that has gone back, and has restored its tenants, may deploy as if the bad release had never been. */
+  async #checkAgainst(client: FlotillaClient, record: DeployRecord): Promise<void> {
+    const differsInOrder = (order: readonly number[]): boolean =>
+      this.#member.runner.code.differsInOrder?.(order) === true;
+    try {
+      checkAgainst(record, this.#release, differsInOrder);
+    } catch (error) {
+      const cleared =
+        record.reverted.length > 0 && withoutUnusedMigrations(record, await mostMigrations(client, this.#member));
+      if (!cleared) throw error;
+      checkAgainst(cleared, this.#release, differsInOrder);
+    }
   }
 }
 

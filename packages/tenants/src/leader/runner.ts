@@ -1,6 +1,7 @@
 // What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
 import type { CommandOrigin, WorkFacts, RecordedActions } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
+import type { MigrationIdentity } from '../deploys/migration-identity.js';
 import type { MigrationList, Release } from '../deploys/release.js';
 import type { TenantPaths } from '../files/tenant-paths.js';
 import type { Chunk } from '../format/change-encoder.js';
@@ -11,6 +12,8 @@ export interface TenantCode {
   readonly commands: readonly string[];
   readonly queries: readonly string[];
   readonly release: Release;
+  /** See `historyInFile`. */
+  readonly historyInFile?: (path: string) => readonly MigrationIdentity[] | undefined;
   /** Whether its migrations fail, or give another schema, if they run in this order. */
   readonly differsInOrder?: (order: readonly number[]) => boolean;
   /**

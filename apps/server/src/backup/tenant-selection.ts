@@ -1,0 +1,62 @@
+// Which tenants a restore is for.
+import { resolve } from 'node:path';
+import type { FlotillaClient } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+import { openError } from '@flotilla/node/internal';
+import { readTextFile } from '@flotilla/storage-node/internal';
+import { checkTenantKey } from '@flotilla/tenants/internal';
+import { checkGroups, groupOfTenant } from '../commands/tenant-options.js';
+import { keyWords } from './undo-point.js';
+
+export interface SelectionOptions {
+  readonly keysFrom?: string;
+  readonly group?: readonly number[];
+  readonly all?: boolean;
+}
+
+export interface TenantSelection {
+  /** The qualified keys, if they were listed. */
+  readonly listed: ReadonlySet<string> | undefined;
+  /** For a qualified key of the same database. */
+  readonly includes: (key: string) => boolean;
+  /** The same for each spelling of one selection. */
+  readonly identity: unknown;
+  /** The last words of a command that selects them again. */
+  readonly words: readonly string[];
+}
+
+/** @throws {FlotillaError} InvalidArgument unless exactly one kind of selection is given */
+export async function selectionOf(
+  client: FlotillaClient,
+  database: string,
+  keys: readonly string[],
+  { keysFrom, group: groups, all }: SelectionOptions,
+): Promise<TenantSelection> {
+  if ([keys.length > 0, keysFrom !== undefined, groups !== undefined, all === true].filter(Boolean).length !== 1)
+    throw invalidArgument('key', 'choose the tenants in one way: by their keys, --keys-from, --group or --all');
+  if (all === true) return { listed: undefined, includes: () => true, identity: 'all', words: ['--all'] };
+  if (groups !== undefined) {
+    checkGroups(client, groups);
+    return {
+      listed: undefined,
+      includes: (key) => groups.includes(groupOfTenant(client, key)),
+      identity: [...new Set(groups)].toSorted((one, other) => one - other),
+      words: groups.flatMap((group) => ['--group', String(group)]),
+    };
+  }
+  const given = keysFrom === undefined ? keys : await keysIn(keysFrom);
+  const listed = new Set(given.map((key) => checkTenantKey(key, database)));
+  const words = keysFrom === undefined ? keyWords(keys) : ['--keys-from', resolve(keysFrom)];
+  return { listed, includes: (key) => listed.has(key), identity: [...listed].toSorted(), words };
+}
+
+/** A line of `tenant list` begins with the key and a tab. The tenant without a key has nothing before the tab. */
+async function keysIn(path: string): Promise<(string | undefined)[]> {
+  const text = await readTextFile(path).catch((error: unknown) => {
+    throw isFlotillaError(error) ? error : openError('read', path, error);
+  });
+  const lines = text.split(/\r\n?|\n/).filter((line) => line.trim() !== '');
+  if (lines.length === 0) throw invalidArgument('keysFrom', `${path} has no keys. Write one key into each line`);
+  return lines.map((line) => line.split('\t')[0] || undefined);
+}

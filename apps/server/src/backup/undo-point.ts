@@ -1,0 +1,102 @@
+// A restore loses the writes since its backup. So commands take a point first, to which the operator can return.
+import type { FlotillaClient, TakenPoint } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
+import { reasonOf } from '@flotilla/errors/internal';
+import { reportsOf } from '@flotilla/node/internal/health';
+import type { Command } from 'commander';
+import type { ConnectionOptions } from '../cli/command-options.js';
+import { SHORT_WAIT_MS } from '../cli/connection.js';
+import { confirmed, errorLine, warn } from '../output/print.js';
+import { shellWords } from '../output/shell-words.js';
+
+/** The options of a command that `withUndoOption` has changed. */
+export interface UndoOptions extends ConnectionOptions {
+  readonly point: boolean;
+  readonly yes?: boolean;
+}
+
+/** How a restore can be undone. */
+export interface Undo {
+  /** Undefined if no point was taken. */
+  readonly point: TakenPoint | undefined;
+  /** Why the automatic backups took no point. */
+  readonly failure?: string;
+}
+
+const CONNECTION_FLAGS = {
+  endpoints: '--endpoints',
+  tokenFile: '--token-file',
+  tlsCa: '--tls-ca',
+  tlsCert: '--tls-cert',
+  tlsKey: '--tls-key',
+  spiffeServers: '--spiffe-servers',
+} as const;
+
+export function withUndoOption(command: Command): Command {
+  return command.option('--no-point', 'do not take a point of the automatic backups first; it cannot be undone then');
+}
+
+/**
+ * Takes a point, if the cluster has automatic backups. If that fails, it warns, and asks whether to go on. Resolves to
+ * undefined if the operator does not agree.
+ */
+export async function prepareUndo(
+  { admin }: FlotillaClient,
+  options: UndoOptions,
+  signal: AbortSignal,
+): Promise<Undo | undefined> {
+  if (!options.point) return { point: undefined };
+  if (reportsOf(await admin.statuses()).every((report) => report['backups'] === undefined)) return { point: undefined };
+  const notice = setTimeout(() => {
+    if (options.json !== true) errorLine('flotilla: waiting for a point to return to; --no-point goes on without one');
+  }, SHORT_WAIT_MS);
+  let failure: string;
+  try {
+    return { point: await admin.backupNow({ signal }) };
+  } catch (error) {
+    if (!isFlotillaError(error) || signal.aborted) throw error;
+    failure = reasonOf(error);
+  } finally {
+    clearTimeout(notice);
+  }
+  warn(`no point could be taken, so this restore cannot be undone to the present moment: ${failure}`);
+  return (await confirmed('Restore without a point?', options)) ? { point: undefined, failure } : undefined;
+}
+
+/**
+ * The command that returns to a point; undefined without a point.
+ *
+ * @param wordsFor Gives the subcommand and its arguments, for the folder or the bucket of the backups
+ */
+export function undoCommand(
+  { point }: Undo,
+  options: ConnectionOptions,
+  wordsFor: (to: string) => readonly string[],
+): string | undefined {
+  if (point === undefined) return undefined;
+  const connection = Object.entries(CONNECTION_FLAGS).flatMap(([name, flag]) => {
+    const value = options[name as keyof typeof CONNECTION_FLAGS];
+    return value === undefined ? [] : [flag, value];
+  });
+  if (options.allowPlain === true) connection.push('--allow-plain');
+  const flags = ['--at', point.time, '--cluster', point.cluster, ...connection];
+  const words = wordsFor(point.to);
+  const end = words.includes('--') ? words.indexOf('--') : words.length;
+  return shellWords(['flotilla', ...words.toSpliced(end, 0, ...flags)]);
+}
+
+/** The words for keys at the end of a command. A key that begins with a dash would be taken for a flag. */
+export function keyWords(keys: readonly string[]): readonly string[] {
+  return keys.some((key) => key.startsWith('-')) ? ['--', ...keys] : keys;
+}
+
+/** The line for the command of `undoCommand`. */
+export function undoLines(command: string | undefined): string[] {
+  return command === undefined ? [] : [`To undo it: ${command}`];
+}
+
+/** The field `undo` of `--json`; nothing if the cluster has no automatic backups, or with `--no-point`. */
+export function undoJson({ point, failure }: Undo, command: string | undefined): { readonly undo?: object } {
+  if (point !== undefined) return { undo: { ...point, command } };
+  return failure === undefined ? {} : { undo: { failure } };
+}

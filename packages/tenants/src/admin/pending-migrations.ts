@@ -1,0 +1,79 @@
+// A restored file gets the migrations that it lacks. If one of them did the damage, it does the damage again. So the
+// operator sees them before anything is replaced.
+import type { InstanceOptions } from '@flotilla/client';
+import { type CallerParts, wasUnreadable } from '@flotilla/client/internal/machine';
+import type { PendingMigration } from '@flotilla/machine';
+import { DEPLOY_RECORD_PREFIX, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import type { DeployRecord } from '../deploys/deploy-record.js';
+import { compareTenantHistory, type MigrationIdentity } from '../deploys/migration-identity.js';
+import type { MigrationList } from '../deploys/release.js';
+import { databaseOf } from '../format/tenant-record.js';
+import { sendAdminWrite } from './admin-requests.js';
+
+/** So many characters of a migration's SQL are shown. */
+const EXCERPT_LENGTH = 400;
+
+/** The migrations that a leader gives to the file that replaces a tenant. */
+export interface GivenMigrations {
+  /** See `MigrationList`. */
+  readonly schema: number;
+  readonly migrations: readonly (MigrationIdentity & PendingMigration)[];
+  /** See `RunSpec`. */
+  readonly reverted: readonly string[];
+}
+
+/** The answer of a leader. */
+export function givenMigrationsOf({ schema, migrations }: MigrationList, reverted: readonly string[]): GivenMigrations {
+  return { schema, reverted, migrations: migrations.map(({ text, ...rest }) => ({ ...rest, sql: excerptOf(text) })) };
+}
+
+function excerptOf(text: string): string {
+  const sql = text
+    .replaceAll(/^[ \t]*--.*$/gm, '')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+  return sql.length > EXCERPT_LENGTH ? `${sql.slice(0, EXCERPT_LENGTH).toWellFormed()}…` : sql;
+}
+
+/** Asks the leader of a tenant. It need not exist. */
+export async function givenMigrations(
+  parts: CallerParts,
+  key: string,
+  options: InstanceOptions,
+): Promise<GivenMigrations> {
+  try {
+    return (await sendAdminWrite(parts, key, { kind: 'migrations' }, options)) as GivenMigrations;
+  } catch (error) {
+    if (!wasUnreadable(error)) throw error;
+  }
+  // A leader of release 0.10 does not tell, so the last deploy stands in for it.
+  const call = { keyspace: DIRECTORY_KEYSPACE, ...(options.signal && { signal: options.signal }) };
+  const record = (await parts.client.get(DEPLOY_RECORD_PREFIX + databaseOf(key), call))?.json<DeployRecord>();
+  const migrations = (record?.migrations ?? []).map((each, at) => ({
+    ...each,
+    label: each.name || `migrations[${at}]`,
+    sql: [...each.schemaChanges, ...each.tables.map((table) => `a change of ${table}`)].join('; '),
+  }));
+  return { schema: record?.schema ?? 0, migrations, reverted: record?.reverted.map(({ id }) => id) ?? [] };
+}
+
+/** Those that would run on a file with this history, in their order. @param baseline See `CopyFromOptions` */
+export function pendingMigrations(
+  history: readonly MigrationIdentity[],
+  { migrations, reverted }: GivenMigrations,
+  baseline: number = 0,
+): PendingMigration[] {
+  const lacked = compareTenantHistory(history, migrations, reverted).pending;
+  const pending = new Set(lacked.filter((at) => at < history.length || at >= baseline));
+  return migrations.flatMap(({ id, label, sql }, at) => (pending.has(at) ? [{ id, label, sql }] : []));
+}
+
+/** What an operator must know before those migrations run: a sentence, a line for each migration, and the advice. */
+export function migrationLines(pending: readonly PendingMigration[]): string[] {
+  const count = pending.length === 1 ? '1 migration runs' : `${pending.length} migrations run`;
+  return [
+    `${count} on the restored rows:`,
+    ...pending.map(({ id, label, sql }) => `  ${label} (${id}): ${sql}`),
+    'A migration that has damaged rows damages them again. In that case, first go back to a release without it',
+  ];
+}

@@ -16,15 +16,17 @@ const COMPACT_EVERY = 500;
 const SMALL_UPDATE_BYTES = 4 * 1024;
 /** Compaction leaves the newest rows alone, so that open pages need not read the snapshot. */
 const RECENT_ROWS = 100;
-/** A page that is further behind must start again. */
+/** A page that is further behind compares its document with the snapshot instead. */
 const KEPT_STAMPS = 10_000;
 
 /** Names a row. Ids are used again after a restore or a removal, but the random stamp of a row is not. */
 export type Mark = { id: number; stamp: string };
 /** The newest row that a page has read, and the newest row that it has written. */
 export type Progress = { read: Mark | undefined; written: Mark | undefined };
-/** Some bytes of a row, whose whole data has `size` bytes. */
-export type Piece = Mark & { isSnapshot: number; size: number; data: Uint8Array };
+/** Some bytes of a row, whose whole data has `size` bytes. `mustCompare` is set if the page's stamps have expired. */
+export type Piece = Mark & { isSnapshot: number; size: number; data: Uint8Array; mustCompare?: true };
+/** Whether the tenant has the rows of a page. For `expired`, it no longer has their stamps, and cannot tell. */
+type Standing = 'known' | 'expired' | 'lost';
 /** The parts that a page has staged. */
 export type Upload = { name: string; count: number };
 
@@ -45,10 +47,17 @@ export const commands = {
     db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
   },
 
-  /** Appends an update. Returns undefined, and stores nothing, if the page must start again. */
-  push(db: Database, progress: Progress, lastPart: Uint8Array, upload?: Upload): Mark | undefined {
+  /**
+   * Appends an update, and returns its row. It stores nothing if it returns undefined, after which the page must start
+   * again, or `readFirst`, after which the page must catch up and push once more.
+   */
+  push(db: Database, progress: Progress, lastPart: Uint8Array, upload?: Upload): Mark | 'readFirst' | undefined {
     checkPart(lastPart);
-    if (!hasRowsOf(db, progress)) return undefined;
+    const standing = standingOf(db, progress);
+    if (standing !== 'known') {
+      if (upload !== undefined) db.prepare('DELETE FROM parts WHERE upload = ?').run(upload.name);
+      return standing === 'expired' ? 'readFirst' : undefined;
+    }
     const update = upload === undefined ? lastPart : joinBytes([...takeParts(db, upload), lastPart]);
     Y.decodeUpdate(update); // Throws for bytes that are not an update.
     // Only compaction frees deleted text, so pastes could otherwise fill the tenant.
@@ -67,7 +76,8 @@ export const queries = {
    * lack the end of its row. Returns undefined if the page must start again.
    */
   after(db: Database, progress: Progress, offset: number): Piece[] | undefined {
-    if (!hasRowsOf(db, progress)) return undefined;
+    const standing = standingOf(db, progress);
+    if (standing === 'lost') return undefined;
     const next = db.prepare<Piece>(
       `SELECT id, stamp, isSnapshot, length(data) AS size, substr(data, ?, ?) AS data
        FROM updates WHERE id > ? AND data IS NOT NULL ORDER BY id LIMIT 1`,
@@ -77,7 +87,7 @@ export const queries = {
       const previous = pieces.at(-1) ?? progress.read;
       const piece = next.get(pieces.length === 0 ? offset + 1 : 1, bytesLeft, previous?.id ?? 0);
       if (piece === undefined) break;
-      pieces.push(piece);
+      pieces.push(standing === 'expired' && pieces.length === 0 ? { ...piece, mustCompare: true } : piece);
       bytesLeft -= piece.data.length;
     }
     return pieces;
@@ -89,9 +99,14 @@ function checkPart(part: Uint8Array): void {
   if (!(part instanceof Uint8Array) || part.length > PART_BYTES) throw new Error(`Send up to ${PART_BYTES} bytes.`);
 }
 
-function hasRowsOf(db: Database, { read, written }: Progress): boolean {
+function standingOf(db: Database, { read, written }: Progress): Standing {
+  const oldestId = Number(db.prepare('SELECT min(id) AS id FROM updates').get()?.['id']);
   const row = db.prepare('SELECT 1 FROM updates WHERE id = ? AND stamp = ?');
-  return [read, written].every((mark) => mark === undefined || row.get(mark.id, mark.stamp) !== undefined);
+  const marks = [read, written].filter((mark) => mark !== undefined);
+  // A newer mark vouches for an older one, since the tenant has checked the older one when it gave out the newer.
+  const recent = marks.filter(({ id }) => id >= oldestId);
+  if (recent.some(({ id, stamp }) => row.get(id, stamp) === undefined)) return 'lost';
+  return recent.length === 0 && marks.length > 0 ? 'expired' : 'known';
 }
 
 /** Compacts the document if the bytes would take it above `STAGING_BYTES_MAX`. Returns whether they then fit. */

@@ -102,6 +102,29 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     await expectList([await rooms.open('next', 2)], 'notes', notes);
   });
 
+  test('a page without its members says so, warns before a reload, and saves its work when they are back', async () => {
+    const rooms = await start();
+    const ada = await rooms.open('ada', 0);
+    await expectList([ada], 'online', ['ada']);
+    for (const member of rooms.members) await member.end('SIGKILL');
+    await ada.getByText('Offline', { exact: true }).waitFor();
+    await expectList([ada], 'online', []);
+
+    await post(ada, 'on the train');
+    await ada.getByText('on the train (not saved yet)').waitFor();
+    const isReloadAllowed = await ada.evaluate("dispatchEvent(new Event('beforeunload', { cancelable: true }))");
+    expect(isReloadAllowed).toBe(false);
+    await write(ada, 'offline');
+    await ada.getByText('Offline. Your changes are only in this tab.').waitFor();
+
+    await Promise.all([0, 1, 2].map((at) => rooms.restart(at)));
+    await saved(ada);
+    const bob = await rooms.open('bob', 1);
+    await expectText([bob], 'offline');
+    await expectList([ada, bob], 'notes', ['ada: on the train']);
+    await expectList([ada, bob], 'online', ['ada', 'bob']);
+  });
+
   test('the edit of another user leaves a word of an input method, and imported carriage returns, as they are', async () => {
     const rooms = await start();
     const imported = new Y.Doc();

@@ -1,13 +1,15 @@
-// The rules of host.ts and hosted-room.ts, with several hosts in one process.
+// The rules of host.ts, hosted-room.ts, visit.ts and wall-socket.ts, with several hosts in one process.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { until } from '@flotilla/fleet';
 import { LocalCluster } from 'flotilla/testing';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { Host, type HostOptions } from './host.ts';
-import type { LiveObject, Peer } from './hosted-room.ts';
+import { EXPELLED, JOIN_FAILED, type LiveObject, MESSAGE_REFUSED, type Peer } from './live-object.ts';
+import { WallSocket } from './wall-socket.ts';
 import { openWall, wall } from './wall.ts';
 
 const cluster = await LocalCluster.start({ nodes: 1, machines: { wall } });
@@ -18,6 +20,7 @@ const walls = cluster.machine('wall');
 /** A page names its room in the path. */
 async function startHost(
   open: HostOptions['open'] = (room) => openWall(walls, room),
+  options: Partial<HostOptions> = {},
 ): Promise<{ host: Host; address: string; port: number }> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -28,7 +31,7 @@ async function startHost(
     if (url === '/null' || url === '/false') return JSON.parse(url.slice(1));
     return url === '/' ? undefined : { room: url.slice(1), user: 'ada' };
   };
-  const host = new Host({ client, address, identify, open });
+  const host = new Host({ client, address, identify, open, ...options });
   server.on('upgrade', (request, stream, head) => void host.upgrade(request, stream, head));
   onTestFinished(() => host.stop().then(() => void server.close()));
   return { host, address, port };
@@ -95,6 +98,8 @@ test('a page that does not read is dropped, and the room goes on', async () => {
 test.for([
   ['is not JSON', 'text', 1008],
   ['has too long a note', JSON.stringify({ kind: 'note', id: 'id', text: 'x'.repeat(201) }), 1008],
+  ['has NUL', JSON.stringify({ kind: 'note', id: 'id', text: 'o\0ce' }), 1008],
+  ['has half of an emoji', JSON.stringify({ kind: 'note', id: '\uD83D', text: 'text' }), 1008],
   ['exceeds 64 KiB', 'x'.repeat(65 * 1024), 1009],
 ] as const)('a message that %s closes only its own socket', async ([, message, code]) => {
   const url = `${(await startHost()).address}/${crypto.randomUUID()}`;
@@ -127,14 +132,134 @@ test.for([
   await until('the lock is free', () => isFree(room));
 });
 
-test.for(['join', 'receive'] as const)('an object whose %s rejects closes the socket', async (method) => {
-  const { address } = await startHost(async (room) => ({
-    ...(await openWall(walls, room)),
-    [method]: async () => throwMistake(),
-  }));
-  const socket = new WebSocket(`${address}/${method}`).on('message', () => socket.send(note('refused')));
+/** An object that records its calls, with a pause in each, and what it has saved. */
+function recorder(methods: Partial<LiveObject> = {}): { object: LiveObject; calls: string[]; saved: string[] } {
+  const [calls, saved] = [[] as string[], [] as string[]];
+  const record = async (call: string, work: () => unknown): Promise<void> => {
+    await setImmediate();
+    await work();
+    calls.push(call);
+  };
+  const object: LiveObject = {
+    join: (peer) => record('join', () => methods.join?.(peer)),
+    receive: (peer, message) => record(String(message), () => methods.receive?.(peer, message)),
+    leave: () => record('leave', () => undefined),
+    end: () => record('end', () => undefined),
+    save: async () => void saved.splice(0, saved.length, ...calls),
+  };
+  return { object, calls, saved };
+}
+
+/** Sends the messages as soon as the socket is open. */
+async function sendAtOnce(url: string, messages: readonly string[]): Promise<WebSocket> {
+  const socket = new WebSocket(url);
+  await once(socket, 'open');
+  for (const message of messages) socket.send(message);
+  return socket;
+}
+
+test('the calls for a visitor who has gone already run in order, and are saved before the room ends', async () => {
+  const mayJoin = Promise.withResolvers<void>();
+  const hasArrived = Promise.withResolvers<void>();
+  const { object, saved } = recorder({ join: () => (hasArrived.resolve(), mayJoin.promise) });
+  const socket = await sendAtOnce(`${(await startHost(async () => object)).address}/order`, ['one', 'two']);
+  await hasArrived.promise;
+  socket.close();
   await once(socket, 'close');
-  await until('the lock is free', () => isFree(method));
+  mayJoin.resolve();
+  await until('the lock is free', () => isFree('order'));
+  expect(saved).toEqual(['join', 'one', 'two', 'leave', 'end']);
+});
+
+test.for([
+  ['join throws', { join: throwMistake }, JOIN_FAILED, ['end']],
+  ['receive throws', { receive: throwMistake }, MESSAGE_REFUSED, ['join', 'leave', 'end']],
+  ['the object expels it', { receive: (peer: Peer) => peer.close() }, EXPELLED, ['join', 'one', 'leave', 'end']],
+] as const)('no further message of a visitor is received after %s', async ([, methods, code, expected]) => {
+  const { object, calls } = recorder(methods);
+  const room = crypto.randomUUID();
+  const socket = await sendAtOnce(`${(await startHost(async () => object)).address}/${room}`, ['one', 'two']);
+  expect((await once(socket, 'close'))[0]).toBe(code);
+  await until('the lock is free', () => isFree(room));
+  expect(calls).toEqual(expected);
+});
+
+test('an expelled visitor gets the earlier messages, and as much of the reason as fits', async () => {
+  const { object } = recorder({
+    join: (peer) => (peer.send('before'), peer.close('é'.repeat(99)), peer.send('after')),
+  });
+  const page = await visit(`${(await startHost(async () => object)).address}/expelled`);
+  expect((await page.closed).map(String)).toEqual([`${EXPELLED}`, 'é'.repeat(61)]);
+  expect(page.heard).toEqual(['before']);
+});
+
+test('an object saves a change of its own, and a host that stops saves the rest', async () => {
+  const { object, calls, saved } = recorder({ join: (peer) => peer.send('hello') });
+  const opened = Promise.withResolvers<() => void>();
+  const { address, host } = await startHost(async (_, requestSave) => (opened.resolve(requestSave), object));
+  await visit(`${address}/timer`);
+  await until('the visitor is saved', () => saved.includes('join'));
+  calls.push('tick');
+  (await opened.promise)();
+  await until('the change is saved', () => saved.includes('tick'));
+  await host.stop();
+  expect(saved).toEqual(['join', 'tick', 'leave', 'end']);
+});
+
+test('an object learns that its host has given up the room', async () => {
+  const { object, calls } = recorder();
+  const { address } = await startHost(async () => ({ ...object, save: async () => throwMistake() }));
+  await once(new WebSocket(`${address}/given-up`), 'close');
+  await until('the lock is free', () => isFree('given-up'));
+  expect(calls).toEqual(['join', 'leave', 'end']);
+});
+
+test('a user who has signed out loses the socket', async () => {
+  const users = new Set(['ada', 'bob']);
+  const identify: HostOptions['identify'] = ({ url = '' }) =>
+    users.has(url.slice(1)) ? { room: 'signed-out', user: url.slice(1) } : undefined;
+  const { address } = await startHost(undefined, { identify, identifyEveryMs: 10 });
+  const [ada, bob] = [await visit(`${address}/ada`), await visit(`${address}/bob`)];
+  users.delete('ada');
+  await ada.closed;
+  expect(bob.socket.readyState).toBe(WebSocket.OPEN);
+});
+
+/** A wall that leaves it to the database to refuse a note. */
+async function carelessWall(room: string): Promise<LiveObject> {
+  const object = await openWall(walls, room);
+  let hasNul = false;
+  return {
+    ...object,
+    receive: (peer, data) => (String(data).includes('\\u0000') ? void (hasNul = true) : object.receive(peer, data)),
+    async save() {
+      if (hasNul) await walls.of(room).save((await walls.of(room).open()).counter, [{ id: '', user: '', text: '\0' }]);
+      await object.save();
+    },
+  };
+}
+
+test.for([
+  ['the object refuses', 'o\0ce', undefined],
+  ['is too large for a socket', 'x'.repeat(5_000_000), undefined],
+  ['only the database refuses', 'o\0ce', carelessWall],
+] as const)('a page gives up a note that %s, and sends its other notes', async ([, text, open]) => {
+  const peers: Peer[] = [];
+  const { address } = await startHost(async (room) => {
+    const object = await (open?.(room) ?? openWall(walls, room));
+    return { ...object, join: (peer) => (peers.push(peer), object.join(peer)) };
+  });
+  const [room, refused, expelled] = [crypto.randomUUID(), [] as string[], Promise.withResolvers<string>()];
+  const page = new WallSocket([`${address}/${room}`], () => undefined, {
+    onRefused: (refusedText) => refused.push(refusedText),
+    onExpelled: expelled.resolve,
+  });
+  for (const each of ['before', text, 'after']) page.post(each);
+  await until('no note waits', () => page.unconfirmed.length === 0);
+  expect([refused.length, refused[0] === text, peers.length]).toEqual([1, true, 2]);
+  peers[1]?.close('Good night.');
+  expect(await expelled.promise).toBe('Good night.');
+  expect((await walls.of(room).open()).notes.map((stored) => stored.text)).toEqual(['before', 'after']);
 });
 
 test('a member relays to the host, and takes over when the host stops', async () => {

@@ -6,7 +6,9 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FlotillaClient, Lock } from 'flotilla';
 import { WebSocket, WebSocketServer } from 'ws';
-import { HostedRoom, type LiveObject, sendOrDrop } from './hosted-room.ts';
+import { HostedRoom } from './hosted-room.ts';
+import type { LiveObject } from './live-object.ts';
+import { sendOrDrop } from './visit.ts';
 
 const LOCK_TTL_MS = 5_000;
 const PING_EVERY_MS = 5_000;
@@ -27,8 +29,13 @@ export interface HostOptions {
   readonly address: string;
   /** Checks the login and the rights of a page. The page is refused if this returns no visitor, or throws. */
   identify(request: IncomingMessage): Visitor | undefined | Promise<Visitor | undefined>;
-  /** Raises the room's counter, which fences all earlier hosts, and loads the object. */
-  open(room: string): Promise<LiveObject>;
+  /** Repeats `identify` for each open socket, so that a user who has signed out loses it. The default is never. */
+  readonly identifyEveryMs?: number;
+  /**
+   * Raises the room's counter, which fences all earlier hosts, and loads the object. The object calls `requestSave`
+   * after a change outside `join`, `receive` and `leave`, such as in a timer.
+   */
+  open(room: string, requestSave: () => void): Promise<LiveObject>;
 }
 
 export class Host {
@@ -47,19 +54,16 @@ export class Host {
   async upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): Promise<void> {
     stream.on('error', () => stream.destroy());
     const isRelayed = 'relay-secret' in request.headers;
-    let visitor: Visitor | undefined;
-    try {
-      visitor = isRelayed ? this.#relayedVisitor(request) : await this.#options.identify(request);
-    } catch (error) {
-      console.error(`A socket was refused: ${String(error)}`);
-    }
-    if (!isVisitor(visitor)) {
+    const visitor = await this.#visitorOf(request, isRelayed);
+    if (visitor === undefined) {
       stream.end('HTTP/1.1 403 Forbidden\r\n\r\n', () => stream.destroy());
       return;
     }
     // The lock is taken only after the handshake, so a failed upgrade leaves no lock behind.
     this.#server.handleUpgrade(request, stream, head, (socket) => {
-      socket.on('error', () => socket.terminate()).pause();
+      // After an error, `ws` closes the socket by itself, with a code that tells the page why.
+      socket.on('error', () => undefined).pause();
+      if (!isRelayed) this.#dropWhenSignedOut(socket, request, visitor);
       this.#place(socket, visitor, isRelayed).then(
         () => dropWhenSilent(socket).resume(),
         (error: Error) => {
@@ -70,11 +74,31 @@ export class Host {
     });
   }
 
-  /** Closes all sockets and releases all locks, so that other members take over at once. */
+  /** Closes all sockets, saves all rooms and releases all locks, so that other members take over at once. */
   async stop(): Promise<void> {
     this.#server.close();
     for (const socket of this.#server.clients) socket.terminate();
     await Promise.allSettled([...this.#rooms.values()].map(async (room) => (await room)?.end()));
+  }
+
+  async #visitorOf(request: IncomingMessage, isRelayed: boolean): Promise<Visitor | undefined> {
+    try {
+      const visitor = isRelayed ? this.#relayedVisitor(request) : await this.#options.identify(request);
+      return isVisitor(visitor) ? visitor : undefined;
+    } catch (error) {
+      console.error(`A socket was refused: ${String(error)}`);
+      return undefined;
+    }
+  }
+
+  #dropWhenSignedOut(socket: WebSocket, request: IncomingMessage, { room, user }: Visitor): void {
+    if (this.#options.identifyEveryMs === undefined) return;
+    const check = async (): Promise<void> => {
+      const visitor = await this.#visitorOf(request, false);
+      if (visitor?.room !== room || visitor.user !== user) socket.terminate();
+    };
+    const timer = setInterval(() => void check(), this.#options.identifyEveryMs);
+    socket.on('close', () => clearInterval(timer));
   }
 
   #relayedVisitor({ headers }: IncomingMessage): Visitor | undefined {
@@ -87,6 +111,7 @@ export class Host {
     const { room, user } = visitor;
     if (!this.#rooms.has(room)) this.#rooms.set(room, this.#claim(room));
     const hosted = await this.#rooms.get(room);
+    if (hosted?.isEnding) return hosted.end().then(() => this.#place(socket, visitor, isRelayed));
     if (hosted !== undefined) return hosted.connect(socket, user);
     const [holder] = await this.#options.client.contenders(`host/${room}`);
     // A socket is relayed only once, so it cannot go round in circles.
@@ -105,7 +130,8 @@ export class Host {
     try {
       lock = await this.#options.client.tryLock(`host/${room}`, { value, ttlMs: LOCK_TTL_MS });
       if (lock === undefined) return undefined;
-      return (hosted = new HostedRoom(await this.#options.open(room), lock, () => this.#rooms.delete(room)));
+      const object = await this.#options.open(room, () => hosted?.afterSave(() => undefined));
+      return (hosted = new HostedRoom(object, lock, () => this.#rooms.delete(room)));
     } finally {
       if (hosted === undefined) {
         await lock?.release();

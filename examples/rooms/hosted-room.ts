@@ -1,122 +1,111 @@
 // A room on its host. No message leaves before the changes ahead of it are stored.
-import type { Lock } from 'flotilla';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isFlotillaError, type Lock } from 'flotilla';
 import { WebSocket } from 'ws';
+import type { LiveObject } from './live-object.ts';
+import { Visit, type VisitedRoom } from './visit.ts';
 
-/** A socket is dropped if more bytes wait for it, or if more of its messages wait for a save. */
-const WAITING_BYTES_MAX = 1024 * 1024;
-const UNSAVED_MESSAGES_MAX = 256;
+/** A host that stops, or gives up a room, waits this long for the object's calls, and as long for its last save. */
+const GRACE_MS = 2_000;
+/** A save with such an error is refused for its content, so the next host could not store that either. */
+const UNSTORABLE = new Set(['InvalidArgument', 'LimitExceeded']);
 
-export type Message = string | Uint8Array;
-
-export interface Peer {
-  readonly user: string;
-  /** Sends the message after the next `save`. */
-  send(message: Message): void;
-}
-
-/** Your object. It may keep fields in memory, and send messages that it never stores. */
-export interface LiveObject {
-  /** If `join` or `receive` throws or rejects, the peer's socket is closed. */
-  join(peer: Peer): void | Promise<void>;
-  receive(peer: Peer, message: Message): void | Promise<void>;
-  /** If it throws or rejects, the host gives up the room. */
-  leave(peer: Peer): void | Promise<void>;
-  /** Stores what has changed, if anything. It must reject if a newer host has opened the room. */
-  save(): Promise<void>;
-}
-
-export class HostedRoom {
-  readonly #object: LiveObject;
+export class HostedRoom implements VisitedRoom {
+  readonly name: string;
+  readonly object: LiveObject;
   readonly #lock: Lock;
   readonly #onEnd: () => void;
-  readonly #sockets = new Set<WebSocket>();
+  /** A visit stays until it has left, and a save has followed. */
+  readonly #visits = new Set<Visit>();
   /** The steps that wait for the next save. */
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: { step: () => void; sender: Visit | undefined }[] = [];
   #saves: Promise<void> = Promise.resolve();
-  #hasEnded = false;
+  #maySave = true;
+  #ending: Promise<void> | undefined;
 
   constructor(object: LiveObject, lock: Lock, onEnd: () => void) {
-    this.#object = object;
+    this.name = lock.name;
+    this.object = object;
     this.#lock = lock;
     this.#onEnd = onEnd;
-    lock.signal.addEventListener('abort', () => void this.end());
+    lock.signal.addEventListener('abort', () => this.#endWithoutSave());
+  }
+
+  get isEnding(): boolean {
+    return this.#ending !== undefined;
   }
 
   connect(socket: WebSocket, user: string): void {
-    if (this.#hasEnded) return socket.terminate();
-    if (socket.readyState !== WebSocket.OPEN) return this.#endIfEmpty();
-    let [waitingBytes, unsavedMessages] = [0, 0];
-    const send = (message: Message): void => {
-      const bytes = Buffer.byteLength(message);
-      if (bytes > WAITING_BYTES_MAX) console.error(`${this.#lock.name} cannot send ${bytes} bytes in one message.`);
-      if ((waitingBytes += bytes) > WAITING_BYTES_MAX) return socket.terminate();
-      this.#afterSave(() => {
-        waitingBytes -= bytes;
-        sendOrDrop(socket, message);
-      });
-    };
-    const peer = { user, send };
-    const refuse = (): void => socket.close(1008, 'The message was refused.');
-    this.#sockets.add(socket);
-    socket.on('message', (data: Buffer, isBinary) => {
-      if (++unsavedMessages > UNSAVED_MESSAGES_MAX || this.#hasEnded) return socket.terminate();
-      this.#afterSave(() => unsavedMessages--);
-      attempt(() => this.#object.receive(peer, isBinary ? data : data.toString())).catch(refuse);
-    });
-    socket.on('close', () => {
-      this.#sockets.delete(socket);
-      attempt(() => this.#object.leave(peer)).catch((error: unknown) => this.#giveUp(error));
-      this.#endIfEmpty();
-    });
-    attempt(() => this.#object.join(peer)).catch((error: unknown) => {
-      console.error(`A socket could not join ${this.#lock.name}: ${String(error)}`);
-      socket.terminate();
-    });
-  }
-
-  /** Drops the sockets and the waiting messages, and releases the lock. Pages then connect again. */
-  async end(): Promise<void> {
-    if (this.#hasEnded) return;
-    this.#hasEnded = true;
-    this.#onEnd();
-    for (const socket of this.#sockets) socket.terminate();
-    await this.#lock.release();
-  }
-
-  #endIfEmpty(): void {
-    this.#afterSave(() => void (this.#sockets.size === 0 && this.end()));
+    if (socket.readyState !== WebSocket.OPEN) return this.afterSave(() => this.#endIfEmpty());
+    const visit = new Visit(socket, user, this);
+    this.#visits.add(visit);
+    void visit.left.then(() =>
+      this.afterSave(() => {
+        this.#visits.delete(visit);
+        this.#endIfEmpty();
+      }),
+    );
   }
 
   /** One save is in flight. The next save serves all steps that arrive meanwhile. */
-  #afterSave(step: () => void): void {
-    if (!this.#hasEnded && this.#waiting.push(step) === 1) this.#saves = this.#saves.then(() => this.#save());
+  afterSave(step: () => void, sender?: Visit): void {
+    if (this.#maySave && this.#waiting.push({ step, sender }) === 1) this.#saves = this.#saves.then(() => this.#save());
+  }
+
+  giveUp(error: unknown): void {
+    console.error(`Giving up ${this.name}: ${String(error)}`);
+    this.#endWithoutSave();
+  }
+
+  /** Drops the sockets, saves, and releases the lock. Pages then connect again. */
+  end(): Promise<void> {
+    return (this.#ending ??= this.#end());
+  }
+
+  async #end(): Promise<void> {
+    for (const visit of this.#visits) visit.drop();
+    await withinGrace(Promise.all([...this.#visits].map(({ left }) => left)));
+    await withinGrace(this.#endObject());
+    this.#maySave = false;
+    await this.#lock.release();
+    this.#onEnd();
+  }
+
+  async #endObject(): Promise<void> {
+    try {
+      await this.object.end?.();
+    } catch (error) {
+      console.error(`The object of ${this.name} could not end: ${String(error)}`);
+    }
+    this.afterSave(() => undefined);
+    if (this.#maySave) await this.#saves;
+  }
+
+  #endIfEmpty(): void {
+    if (this.#visits.size === 0) void this.end();
+  }
+
+  #endWithoutSave(): void {
+    this.#maySave = false;
+    void this.end();
   }
 
   async #save(): Promise<void> {
-    const steps = this.#waiting.splice(0);
-    if (this.#hasEnded) return;
+    const waiting = this.#waiting.splice(0);
+    if (!this.#maySave) return;
     try {
-      await this.#object.save();
+      await this.object.save();
       this.#lock.signal.throwIfAborted();
-      for (const step of steps) step();
+      for (const { step } of waiting) step();
     } catch (error) {
-      await this.#giveUp(error);
+      // Among several senders, the host cannot tell whose message it was. Their pages send again.
+      const [sender, another] = new Set(waiting.flatMap((each) => each.sender ?? []));
+      if (isFlotillaError(error) && UNSTORABLE.has(error.code) && another === undefined) sender?.refuseUnstorable();
+      this.giveUp(error);
     }
   }
-
-  #giveUp(error: unknown): Promise<void> {
-    console.error(`Giving up ${this.#lock.name}: ${String(error)}`);
-    return this.end();
-  }
 }
 
-/** Calls a method at once, and rejects if it throws or rejects. An error that nobody handles would end the member. */
-async function attempt(call: () => void | Promise<void>): Promise<void> {
-  await call();
-}
-
-/** A reader that is too slow is dropped, so that it cannot fill the member's memory. */
-export function sendOrDrop(socket: WebSocket, message: Message): void {
-  if (socket.bufferedAmount > WAITING_BYTES_MAX) socket.terminate();
-  else if (socket.readyState === WebSocket.OPEN) socket.send(message);
+function withinGrace(work: Promise<unknown>): Promise<unknown> {
+  return Promise.race([work, sleep(GRACE_MS, undefined, { ref: false })]);
 }

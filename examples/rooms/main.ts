@@ -7,22 +7,26 @@ import { goOnline, type Tab } from './online.ts';
 import type { Login } from './server.ts';
 import { DocumentSync, type SyncState } from './sync.ts';
 import { WallSocket } from './wall-socket.ts';
+import type { FromWall } from './wall.ts';
 
-const STATES: Record<SyncState, string> = { loading: 'Loading…', saving: 'Saving…', saved: 'Saved' };
 const TYPING_MS = 2_000;
 /** Typing clears a notice only after this time, so that a user who is typing can read it. */
 const NOTICE_MS = 10_000;
 const NOTES_SHOWN = 200;
 
 const area = find<HTMLTextAreaElement>('textarea');
+let sync: DocumentSync | undefined;
+let syncState: SyncState | 'failed' = 'loading';
+let wall: WallSocket | undefined;
 
+addEventListener('beforeunload', (event) => hasUnsavedWork() && event.preventDefault());
 try {
   const visitor = await login();
   find('h1').textContent = visitor.room;
-  showWall(visitor);
+  wall = showWall(visitor);
   await showDocument(visitor);
 } catch (error) {
-  area.readOnly = true;
+  showState('failed');
   find('#notice').textContent = (error as Error).message;
 }
 
@@ -46,35 +50,46 @@ async function showDocument({ room, user, servers }: Login): Promise<never> {
     if (Date.now() - noticeShownAt > NOTICE_MS) find('#notice').textContent = '';
   };
   area.onscroll = () => (find('#cursors').style.translate = `${-area.scrollLeft}px ${-area.scrollTop}px`);
-  addEventListener('beforeunload', (event) => find('#state').textContent === STATES.saving && event.preventDefault());
 
-  let sync: DocumentSync;
   // A change of the textarea would end the word that an input method is composing.
   area.addEventListener('compositionstart', () =>
-    sync.pauseUntil(new Promise((resolve) => area.addEventListener('compositionend', resolve, { once: true }))),
+    sync?.pauseUntil(new Promise((resolve) => area.addEventListener('compositionend', resolve, { once: true }))),
   );
 
   const documents = client.machine<typeof Document>('document');
   for (;;) {
     sync = new DocumentSync(documents, room, showState);
-    bindText(area, sync.doc.getText(), setCursor);
-    drawCursors = () => find('#cursors').replaceChildren(...cursorsOf(tabs, sync.doc, area.value));
-    sync.doc.on('update', drawCursors);
+    const { doc } = sync;
+    bindText(area, doc.getText(), setCursor);
+    drawCursors = () => find('#cursors').replaceChildren(...cursorsOf(tabs, doc, area.value));
+    doc.on('update', drawCursors);
     drawCursors();
     find('#notice').textContent = await sync.run();
     noticeShownAt = Date.now();
   }
 }
 
-function showState(state: SyncState): void {
-  area.readOnly = state === 'loading';
-  find('#state').textContent = STATES[state];
+function hasUnsavedWork(): boolean {
+  return sync?.hasUnsavedEdits === true || (wall?.unconfirmed.length ?? 0) > 0;
 }
 
-function showWall({ walls }: Login): void {
+function showState(state: typeof syncState): void {
+  syncState = state;
+  area.readOnly = state === 'loading' || state === 'failed';
+  find('#state').textContent = stateText();
+}
+
+/** One line speaks for the document and for the wall. */
+function stateText(): string {
+  if (syncState === 'loading') return 'Loading…';
+  if (syncState === 'saving' || syncState === 'saved') return hasUnsavedWork() ? 'Saving…' : 'Saved';
+  return hasUnsavedWork() ? 'Offline. Your changes are only in this tab.' : 'Offline';
+}
+
+function showWall({ walls }: Login): WallSocket {
   const [list, typing, input] = [find('#notes'), find('#typing'), find<HTMLInputElement>('input')];
   let typingTimer: ReturnType<typeof setTimeout> | undefined;
-  const socket = new WallSocket(walls, (message) => {
+  const showMessage = (message: FromWall): void => {
     if (message.kind === 'typing') {
       typing.textContent = `${message.user} is typing`;
       clearTimeout(typingTimer);
@@ -85,12 +100,29 @@ function showWall({ walls }: Login): void {
       list.replaceChildren(...[...earlier, ...items].slice(-NOTES_SHOWN));
       input.disabled = false;
     }
+  };
+  const socket = new WallSocket(walls, showMessage, {
+    onChange() {
+      find('#unconfirmed').replaceChildren(...socket.unconfirmed.map((text) => listItem(`${text} (not saved yet)`)));
+      find('#wall-state').textContent = socket.isConnected ? '' : 'The wall is not connected.';
+      showState(syncState);
+    },
+    onRefused(text) {
+      find('#wall-notice').textContent = `This note cannot be stored: ${text}`;
+    },
+    onExpelled(reason) {
+      input.disabled = true;
+      find('#wall-notice').textContent = `You were removed from the wall. ${reason}`;
+    },
   });
   input.oninput = () => socket.send({ kind: 'typing' });
   find('form').onsubmit = (event) => {
     event.preventDefault();
-    if (socket.post(input.value)) input.value = '';
+    const isTaken = socket.post(input.value);
+    find('#wall-notice').textContent = isTaken ? '' : 'Too many notes wait to be saved.';
+    if (isTaken) input.value = '';
   };
+  return socket;
 }
 
 function listItem(text: string): HTMLLIElement {

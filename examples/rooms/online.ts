@@ -17,7 +17,8 @@ export async function goOnline(
   { room, user }: { room: string; user: string },
   show: (tabs: Tab[]) => void,
 ): Promise<(value: string) => void> {
-  // A reloaded tab takes over its former key. A duplicated tab must not, so the id is stored only between two pages.
+  // A tab uses the same key after a reload. A duplicated tab copies `sessionStorage`, but needs a key of its own, so
+  // the id is stored only while the page reloads.
   const id = sessionStorage.getItem('tab') ?? crypto.randomUUID();
   sessionStorage.removeItem('tab');
   addEventListener('pagehide', () => sessionStorage.setItem('tab', id));
@@ -27,8 +28,9 @@ export async function goOnline(
   const ownKey = `${prefix}${user}/${id}`;
   const registration = await client.register(ownKey, '');
   addEventListener('pagehide', () => void registration.release());
-  client.follow({ prefix }).subscribe(({ value: pairs = [] }) => {
-    const tabs = [...pairs].map(([key, { value }]) => ({
+  client.follow({ prefix }).subscribe(({ value: pairs = [], connected }) => {
+    // A page without a connection cannot know who is online.
+    const tabs = [...(connected ? pairs : [])].map(([key, { value }]) => ({
       user: key.split('/')[2] ?? '',
       value: value.length > VALUE_BYTES_MAX ? '' : new TextDecoder().decode(value),
       isThisTab: key === ownKey,

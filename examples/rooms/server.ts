@@ -24,15 +24,18 @@ const member = await replicate({
   listen: address(id),
   seeds: [1, 2, 3].map(address),
   listenPages: address(id + 3),
-  allowedOrigins: ['http://127.0.0.1:*'],
+  allowedOrigins: ['http://127.0.0.1:*', 'http://localhost:*'],
   backups: { to: 'data/backups', everyMs: 10_000, keepDays: 1 },
 });
 
 /** Stands for your login: here, people are who they say they are, and may enter any room. */
 async function identify({ url = '' }: IncomingMessage): Promise<Visitor | undefined> {
   const query = new URLSearchParams(url.split('?')[1]);
-  const [room, user] = [query.get('room') ?? 'lobby', query.get('user') ?? 'guest'];
-  return NAME.test(room) && NAME.test(user) ? { room, user } : undefined;
+  return { room: query.get('room') ?? 'lobby', user: query.get('user') ?? 'guest' };
+}
+
+function hasValidNames({ room, user }: Visitor): boolean {
+  return NAME.test(room) && NAME.test(user);
 }
 
 async function logIn({ room, user }: Visitor): Promise<Login> {
@@ -56,14 +59,19 @@ async function answerTo(request: IncomingMessage): Promise<[number, string, stri
   if (path === '/main.js') return [200, 'text/javascript', await readFile('data/main.js', 'utf8')];
   if (path !== '/login') return [404, 'text/plain', 'Not found.'];
   const visitor = await identify(request);
-  if (!isVisitor(visitor)) return [400, 'text/plain', 'A name has 1 to 32 letters, digits, _ or -.'];
+  if (!isVisitor(visitor)) return [403, 'text/plain', 'You are not signed in, or may not enter this room.'];
+  if (!hasValidNames(visitor)) return [400, 'text/plain', 'A name has 1 to 32 letters, digits, _ or -.'];
   return [200, 'application/json', JSON.stringify(await logIn(visitor))];
 }
 
 const host = new Host({
   client: await member.client(),
   address: address(id + 6),
-  identify,
+  async identify(request) {
+    const visitor = await identify(request);
+    return isVisitor(visitor) && hasValidNames(visitor) ? visitor : undefined;
+  },
+  identifyEveryMs: 30_000,
   open: (room) => openWall(member.machine('wall'), room),
 });
 const server = createServer((request, response) => {

@@ -15,6 +15,12 @@ const commands = {
   ...document.commands,
   /** Stands for a restore. */
   dropRowsAfter: (db: Database, id: number): void => void db.prepare('DELETE FROM updates WHERE id > ?').run(id),
+  /** Stands for a long time of typing, during which the stamps of all present rows expire. */
+  typeMuch(db: Database): void {
+    db.prepare("INSERT INTO updates (id, stamp, data) VALUES (20400, '', ?)").run(updateWith('x'));
+    db.prepare("INSERT INTO updates (id, stamp, data) VALUES (20499, '', ?)").run(updateWith('x'));
+    document.commands.push(db, START, updateWith('x'));
+  },
 };
 const cluster = await LocalCluster.start({
   nodes: 1,
@@ -49,7 +55,7 @@ function updateWith(text: string): Uint8Array {
 test('compaction shortens the rows, and a page whose row was compacted goes on', async () => {
   const tenant = documents.of('compacted');
   const editor = await open('compacted');
-  const read = await tenant.push(START, updateWith('x'));
+  const read = (await tenant.push(START, updateWith('x'))) as document.Mark;
   for (let count = 1; count < 500; count++) await tenant.push(START, updateWith('x'));
   expect(await tenant.after({ read, written: undefined }, 0)).toHaveLength(101);
   await until('the open page has all rows', () => editor.text.length === 500);
@@ -58,9 +64,9 @@ test('compaction shortens the rows, and a page whose row was compacted goes on',
 
 test('a row is refused as a mark if its id was used again', async () => {
   const tenant = documents.of('reused');
-  const lost = await tenant.push(START, updateWith('lost'));
+  const lost = (await tenant.push(START, updateWith('lost'))) as document.Mark;
   await tenant.dropRowsAfter(0);
-  expect(await tenant.push(START, updateWith('new'))).toMatchObject({ id: lost?.id });
+  expect(await tenant.push(START, updateWith('new'))).toMatchObject({ id: lost.id });
   for (const progress of [
     { ...START, read: lost },
     { ...START, written: lost },
@@ -102,6 +108,38 @@ test('a page starts again if the id of its lost write comes back with the row of
   await tenant.push(START, updateWith('other'));
   mayRead.resolve();
   expect(await editor.ended).toBe(REPLACED);
+});
+
+/** Opens a page that stops reading after it has saved and read one text. */
+async function openAndFallBehind(key: string): Promise<Editor & { catchUp(): void }> {
+  const [isBehind, mayRead] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const editor = await open(
+    key,
+    delayed(({ read }) => read !== undefined && (isBehind.resolve(), mayRead.promise)),
+  );
+  editor.text.insert(0, 'Agenda. ');
+  await Promise.all([editor.saved(), isBehind.promise]);
+  return { ...editor, catchUp: mayRead.resolve };
+}
+
+test('the edits of a page are saved although the stamps of its rows have expired', async () => {
+  const editor = await openAndFallBehind('expired');
+  await documents.of('expired').typeMuch();
+  editor.text.delete(0, 2);
+  editor.text.insert(0, 'offline ');
+  editor.catchUp();
+  await editor.saved();
+  expect((await open('expired')).text.toJSON().replaceAll('x', '')).toBe('offline enda. ');
+});
+
+test('a page whose stamps have expired still notices a restore, and brings no lost text back', async () => {
+  const editor = await openAndFallBehind('expired and restored');
+  await documents.of('expired and restored').dropRowsAfter(0);
+  await documents.of('expired and restored').typeMuch();
+  editor.text.insert(0, 'offline ');
+  editor.catchUp();
+  expect(await editor.ended).toBe(REPLACED);
+  expect((await open('expired and restored')).text.toJSON()).toBe('xxx');
 });
 
 test('a page reads a row anew that becomes a snapshot while it is half read', async () => {

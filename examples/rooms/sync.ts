@@ -7,11 +7,17 @@ import { joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYT
 const RETRY_MS = 1_000;
 /** If no result has come this long after a write, the page asks whether a restore has taken that write. */
 const UNSEEN_WRITE_MS = 5_000;
+/** The page counts as offline once its query has been without a connection for this long. */
+const OFFLINE_MS = 2_000;
+/** The pause after the query has thrown, as it may in a faulty release. */
+const READ_AGAIN_MS = 5_000;
+/** The page may no longer read, or its client is closed. */
+const ENDS_OF_READING = new Set(['PermissionDenied', 'Shutdown', 'Unauthorized']);
 /** Another attempt would be refused too. */
 const REFUSALS = new Set(['InvalidArgument', 'LimitExceeded', 'PermissionDenied', 'QuotaExceeded']);
 const REPLACED = 'The document was restored or removed.';
 
-export type SyncState = 'loading' | 'saving' | 'saved';
+export type SyncState = 'loading' | 'offline' | 'saving' | 'saved';
 
 export class DocumentSync {
   readonly doc: Y.Doc = new Y.Doc();
@@ -25,6 +31,8 @@ export class DocumentSync {
   #following = new AbortController();
   #pause: Promise<unknown> | undefined;
   #isLoaded = false;
+  #isOffline = false;
+  #offlineTimer: ReturnType<typeof setTimeout> | undefined;
   #endReason: string | undefined;
 
   constructor(documents: Tenants<typeof Document>, key: string, onState: (state: SyncState) => void) {
@@ -51,8 +59,14 @@ export class DocumentSync {
       this.#end((error as Error).message);
       throw error;
     } finally {
+      clearTimeout(this.#offlineTimer);
       this.doc.destroy();
     }
+  }
+
+  /** Whether a reload would lose edits. */
+  get hasUnsavedEdits(): boolean {
+    return this.#unsent.length > 0;
   }
 
   /** Holds the edits of others back until `ended` resolves. The page's own edits are still saved. */
@@ -64,8 +78,10 @@ export class DocumentSync {
   async #readNext(): Promise<void> {
     const { signal } = (this.#following = new AbortController());
     const args = [this.#progress, bytesOf(this.#pieces)] as const;
+    const onConnection = (isConnected: boolean): void => void (signal.aborted || this.#noteConnection(isConnected));
+    this.#noteConnection(false);
     try {
-      for await (const pieces of this.#documents.follow(this.#key, { query: 'after', args, signal })) {
+      for await (const pieces of this.#documents.follow(this.#key, { query: 'after', args, signal, onConnection })) {
         await this.#pause;
         if (this.#endReason !== undefined) return;
         if (pieces === undefined) return this.#end(REPLACED);
@@ -75,7 +91,25 @@ export class DocumentSync {
         if (pieces.length > 0) return;
       }
     } catch (error) {
-      if (!signal.aborted) throw error;
+      if (signal.aborted) return;
+      if (isFlotillaError(error) && ENDS_OF_READING.has(error.code)) throw error;
+      console.error(error);
+      await sleep(READ_AGAIN_MS);
+    }
+  }
+
+  /** Each new query begins without a connection, so only a lasting lack of one counts. */
+  #noteConnection(isConnected: boolean): void {
+    const show = (isOffline: boolean): void => {
+      this.#isOffline = isOffline;
+      this.#report();
+    };
+    if (isConnected) {
+      clearTimeout(this.#offlineTimer);
+      this.#offlineTimer = undefined;
+      if (this.#isOffline) show(false);
+    } else if (this.#endReason === undefined) {
+      this.#offlineTimer ??= setTimeout(() => show(true), OFFLINE_MS);
     }
   }
 
@@ -92,20 +126,35 @@ export class DocumentSync {
         this.#pieces = all;
         return;
       }
-      Y.applyUpdate(this.doc, update, this);
       const { written } = this.#progress;
+      // If a push has succeeded meanwhile, the tenant has checked the stamps before they expired.
+      if (piece.mustCompare && written === checked && !this.#isContainedIn(update)) return this.#end(REPLACED);
+      Y.applyUpdate(this.doc, update, this);
       const hasReadWrite = written === checked && (written?.id ?? 0) <= id;
       this.#progress = { read: { id, stamp }, written: hasReadWrite ? undefined : written };
     }
+  }
+
+  /** Whether a snapshot has all insertions and deletions of `doc`, apart from the unsaved ones. */
+  #isContainedIn(snapshot: Uint8Array): boolean {
+    const stored = new Y.Doc();
+    for (const update of [snapshot, ...this.#unsent]) Y.applyUpdate(stored, update);
+    const before = Y.snapshot(stored);
+    Y.applyUpdate(stored, Y.encodeStateAsUpdate(this.doc));
+    return Y.equalSnapshots(before, Y.snapshot(stored));
   }
 
   /** One push is in flight. What the user types meanwhile, or offline, is merged into the next push. */
   async #save(): Promise<void> {
     try {
       while (this.#unsent.length > 0 && this.#endReason === undefined) {
-        const count = this.#unsent.length;
+        const [count, progress] = [this.#unsent.length, this.#progress];
         const written = await this.#push(Y.mergeUpdates(this.#unsent));
         if (written === undefined) return this.#end(REPLACED);
+        if (written === 'readFirst') {
+          while (this.#progress === progress && this.#endReason === undefined) await sleep(RETRY_MS);
+          continue;
+        }
         this.#unsent.splice(0, count);
         this.#progress = { ...this.#progress, written };
         const following = this.#following;
@@ -117,7 +166,7 @@ export class DocumentSync {
     }
   }
 
-  async #push(update: Uint8Array): Promise<Document.Mark | undefined> {
+  async #push(update: Uint8Array): Promise<Document.Mark | 'readFirst' | undefined> {
     const [documents, key, progress] = [this.#documents, this.#key, this.#progress];
     // Yjs ignores an update that it gets twice, so a repeated push does no harm.
     if (update.length <= PART_BYTES) return this.#retry(() => documents.of(key).push(progress, update));
@@ -137,12 +186,14 @@ export class DocumentSync {
         return await call();
       } catch (error) {
         if (!isFlotillaError(error) || REFUSALS.has(error.code) || this.#endReason !== undefined) throw error;
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        await sleep(RETRY_MS);
       }
     }
   }
 
   #end(reason: string): void {
+    // Nothing that the user types from now on would be saved.
+    if (this.#endReason === undefined) this.#onState('loading');
     this.#endReason ??= reason;
     this.#following.abort();
   }
@@ -150,10 +201,15 @@ export class DocumentSync {
   #report(): void {
     if (this.#endReason !== undefined) return;
     if (!this.#isLoaded) this.#onState('loading');
-    else this.#onState(this.#unsent.length > 0 ? 'saving' : 'saved');
+    else if (this.#isOffline) this.#onState('offline');
+    else this.#onState(this.hasUnsavedEdits ? 'saving' : 'saved');
   }
 }
 
 function bytesOf(pieces: readonly Piece[]): number {
   return pieces.reduce((sum, { data }) => sum + data.length, 0);
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

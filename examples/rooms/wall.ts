@@ -1,11 +1,14 @@
 // A small live object: a wall of notes. It stores the notes, and passes on who is typing without storing that.
 import type { Tenants } from 'flotilla/client';
 import { type Database, defineDatabase } from 'flotilla/sqlite';
-import type { LiveObject, Message, Peer } from './hosted-room.ts';
+import type { LiveObject, Message, Peer } from './live-object.ts';
 
 const NOTES_MAX = 200;
 const TEXT_LENGTH_MAX = 200;
 const ID_LENGTH_MAX = 36;
+const USER_LENGTH_MAX = 256;
+/** A database refuses NUL, and half of an emoji is not valid text. */
+const UNSTORABLE = /[\0\p{Surrogate}]/u;
 
 export type Note = { id: string; user: string; text: string };
 export type ToWall = { kind: 'note'; id: string; text: string } | { kind: 'typing' } | { kind: 'ping' };
@@ -50,6 +53,7 @@ export async function openWall(walls: Tenants<typeof wall>, room: string): Promi
 
   return {
     join(peer: Peer): void {
+      checked(peer.user, USER_LENGTH_MAX);
       peers.add(peer);
       send(peer, { kind: 'all', notes });
     },
@@ -70,7 +74,8 @@ export async function openWall(walls: Tenants<typeof wall>, room: string): Promi
   };
 }
 
+/** A text that `save` could not store must be refused before anybody else has seen it. */
 function checked(text: unknown, lengthMax: number): string {
-  if (typeof text === 'string' && text !== '' && text.length <= lengthMax) return text;
-  throw new Error(`Expected 1 to ${lengthMax} characters.`);
+  if (typeof text === 'string' && text !== '' && text.length <= lengthMax && !UNSTORABLE.test(text)) return text;
+  throw new Error(`Expected 1 to ${lengthMax} characters without NUL.`);
 }

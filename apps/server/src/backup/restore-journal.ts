@@ -1,5 +1,5 @@
 // A repeated restore must not replace a tenant twice, since that would lose the writes since the first time. It must
-// also use the same point, although "10 minutes ago" has moved. The cluster keeps the journal, so any computer can go on.
+// also use the same point, although "10 minutes ago" has moved. The cluster keeps the journal for all computers.
 import { createHash, randomUUID } from 'node:crypto';
 import type { FlotillaClient } from '@flotilla/client';
 import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';

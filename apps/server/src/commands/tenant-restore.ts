@@ -181,7 +181,7 @@ async function carryOut(
       tell(`${tenantName(key)} ${error.outcome === 'unknown' ? 'may not be' : 'was not'} restored: ${error.message}`);
       const code = exitCodeOf(error);
       // The code for wrong usage would say that nothing was done.
-      process.exitCode ??= code === ExitCode.usage ? ExitCode.failure : code;
+      process.exitCode = code === ExitCode.usage ? ExitCode.failure : code;
     },
   });
 }

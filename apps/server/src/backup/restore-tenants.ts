@@ -23,7 +23,7 @@ export interface RestoreListener {
   failed(key: string, error: FlotillaError): void;
 }
 
-/** Rejects if the backup cannot be read, if the signal aborts, or if many tenants in a row fail. */
+/** Ends early if the signal aborts. Rejects if the backup cannot be read, or if many tenants in a row fail. */
 export async function restoreTenants(
   source: RestoreSource,
   plan: RestorePlan,
@@ -38,9 +38,9 @@ export async function restoreTenants(
       copied = await restoreOne(source, plan, key, file);
     } catch (thrown) {
       const error = toFlotillaError(thrown);
-      if (isFlotillaError(error, 'Aborted') || ++failuresInARow >= FAILURES_IN_A_ROW_MAX) stop ??= error;
-      if (!isFlotillaError(error, 'Aborted')) listener.failed(key, error);
-      return;
+      if (isFlotillaError(error, 'Aborted') && signal.aborted) return;
+      if (++failuresInARow >= FAILURES_IN_A_ROW_MAX) stop ??= error;
+      return listener.failed(key, error);
     }
     failuresInARow = 0;
     await listener.restored(key, copied);

@@ -73,8 +73,8 @@ const config: KnipConfig = {
     },
     ...Object.fromEntries(workspaces),
   },
-  // The programs of a user, whose packages the full tests install elsewhere.
-  ignore: ['tools/checks/testdata/**'],
+  // The programs of a user, whose packages the tests install elsewhere.
+  ignore: ['tools/checks/testdata/**', 'examples/assistant/**'],
   // Only the bundle imports `#load-engine`.
   ignoreIssues: { 'package.json': ['subpaths'] },
   // An exported function may name a type of its own file.

@@ -25,7 +25,7 @@ export const TESTS_BY_PATH = [
     ['packages/flotilla/test/automatic-backups*', 'packages/simulator/src/subjects/database-subject*'],
   ],
   ['packages/client/src/{presence,lock}/**', ['examples/rooms/**']],
-  ['examples/rooms/**', checks('docs')],
+  ['examples/{assistant,rooms}/**', checks('docs')],
   ['packages/client/**', server('clients', 'locks')],
   [
     'packages/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',

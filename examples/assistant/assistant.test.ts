@@ -1,0 +1,178 @@
+// A copy of the example, with its packages and one more tool, as a user would have it.
+import { once } from 'node:events';
+import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import {
+  CHROMIUM_FLAGS,
+  commandLine,
+  findChromium,
+  freePorts,
+  repository,
+  type RuntimeName,
+  Subprocess,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
+import { defineDatabase } from 'flotilla/sqlite';
+import { LocalCluster } from 'flotilla/testing';
+import { chromium, type Page } from 'playwright';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import * as chat from './chat.ts';
+import { mockFetch } from './mock-model.ts';
+
+const PAGE_TOOL = `readPage: tool({ inputSchema: z.object({}), execute: () => '<b>\\0'.padEnd(300_000, 'x') }),`;
+const PATIENCE = { timeout: 90_000 };
+
+const folder = await temporaryFolder();
+const cwd = `${folder.path}/assistant`;
+afterAll(() => folder[Symbol.asyncDispose]());
+
+async function run(command: string, words: string): Promise<void> {
+  const { code, output } = await new Subprocess(command, words.split(' '), { cwd }).ended;
+  if (code !== 0) throw new Error(`${command} ${words}: ${output}`);
+}
+
+beforeAll(async () => {
+  const filter = (path: string): boolean => !/\/(data|node_modules|\w+\.test\.ts)$/.test(path);
+  await cp(import.meta.dirname, cwd, { recursive: true, filter });
+  await mkdir(`${folder.path}/node_modules`);
+  for (const name of ['flotilla', '@types'])
+    await symlink(`${repository}node_modules/${name}`, `${folder.path}/node_modules/${name}`);
+  const tools = await readFile(`${cwd}/tools.ts`, 'utf8');
+  await writeFile(`${cwd}/tools.ts`, tools.replace('clock:', `${PAGE_TOOL} clock:`));
+  await run('npm', 'ci --prefer-offline --no-audit --no-fund');
+  await run('npm', 'run build');
+});
+
+test('the files that need its packages pass the type checker', async () => {
+  const options = '--noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions --types node';
+  const check = run(process.execPath, `${repository}node_modules/typescript/bin/tsc ${options} server.ts page.ts`);
+  await expect(check).resolves.toBeUndefined();
+});
+
+describe('with the address of a model', () => {
+  const service = createServer((request, response) => {
+    void json(request).then(async (body) => {
+      const question = (body as { messages: { content: string }[] }).messages.at(-1)?.content;
+      if (question === 'refuse' || request.headers.authorization !== 'Bearer key')
+        return response.writeHead(401).end('{ "error": { "message": "Wrong key" } }');
+      const events = await (await mockFetch('', { body: JSON.stringify(body) })).text();
+      return response.end(question === 'break off' ? events.split('\n\n', 3).join('\n\n') + '\n\n' : events);
+    });
+  });
+  let ask: (user: string, text: string) => Promise<chat.Message[]>;
+  let sentBytes: () => number;
+
+  beforeAll(async () => {
+    await once(service.listen(0, '127.0.0.1'), 'listening');
+    vi.stubEnv('MODEL_URL', `http://127.0.0.1:${(service.address() as AddressInfo).port}/v1`);
+    vi.stubEnv('MODEL_NAME', 'small').stubEnv('MODEL_KEY', 'key');
+    const { effects } = (await import(`${cwd}/effects.ts`)) as { effects: chat.Effects };
+    vi.unstubAllEnvs();
+    const cluster = await LocalCluster.start({
+      machines: { chat: defineDatabase({ ...chat, effects }) },
+      config: { tickMs: 200, heartbeatMs: 200, electionTimeoutMs: 2_000, numGroups: 1 },
+    });
+    const transports = cluster.names.flatMap((name) => cluster.network.transportsOf(name));
+    sentBytes = () => transports.reduce((sum, { metrics }) => sum + metrics.bytesSent, 0);
+    ask = async (user, text) => {
+      const tenant = cluster.machine('chat').of(user);
+      await tenant.ask(text);
+      for await (const { isBusy } of cluster.machine('chat').follow(user, { query: 'view' })) if (!isBusy) break;
+      return (await tenant.view()).messages;
+    };
+    return () => cluster.stop().then(() => void service.close());
+  });
+
+  test('an answer of 10 kB in 2,000 pieces sends less than 1.5 MB between the members', async () => {
+    const before = sentBytes();
+    expect((await ask('story', 'Tell a story')).at(-1)?.text?.length).toBeGreaterThan(10_000);
+    expect(sentBytes() - before).toBeLessThan(1_500_000);
+  });
+
+  test.for(['refuse', 'break off'])('a turn ends with a notice if the model is told to %s', async (text) => {
+    expect((await ask(text, text)).at(-1)?.role).toBe('notice');
+  });
+
+  test('a call with a wrong input is not run, and the model gets the error', async () => {
+    expect(await ask('wrong', 'remind {"seconds": -1}')).toMatchObject([
+      { role: 'user' },
+      { role: 'tool', text: expect.stringMatching(/^Error/) },
+      { role: 'assistant' },
+    ]);
+  });
+});
+
+async function say(page: Page, text: string): Promise<void> {
+  await page.getByLabel('Message').fill(text);
+  await page.getByRole('button', { name: 'Send' }).click();
+}
+
+test.skipIf(findChromium() === undefined)(
+  'two tabs get one whole answer although its member is killed, and then a tool, a stop and a reminder work',
+  async () => {
+    await using running = new AsyncDisposableStack();
+    const base = (await freePorts(9))[0]! - 1;
+    const runtimes: RuntimeName[] = ['node', 'deno', 'node'];
+    const { scripts } = JSON.parse(await readFile(`${cwd}/package.json`, 'utf8'));
+    // Each member says when it calls the model.
+    const mock = await readFile(`${cwd}/mock-model.ts`, 'utf8');
+    await writeFile(`${cwd}/mock-model.ts`, mock.replace('const chunks', "console.log('answering'); const chunks"));
+    const members = runtimes.map((runtime, at) => {
+      const flags = runtime === 'deno' ? scripts['deno:serve'].match(/--allow\S+/g) : [];
+      const { command, args } = commandLine(runtime, flags, 'server.ts');
+      const env = { BASE_PORT: `${base}`, MODEL_URL: '' };
+      return running.use(new Subprocess(command, [...args, `${at + 1}`], { cwd, env }));
+    });
+    const explain = (): string => members.map(({ lastOutput }) => lastOutput).join('\n');
+    const urls = [7, 8, 9].map((offset) => `http://127.0.0.1:${base + offset}/`);
+    const browser = running.use(
+      await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] }),
+    );
+    for (const url of urls) await until('the page is served', () => fetch(url), { retryErrors: true, explain });
+
+    const errors: Error[] = [];
+    const context = (await browser.newContext()).on('weberror', (event) => errors.push(event.error()));
+    context.setDefaultTimeout(PATIENCE.timeout);
+    const tabs = [await context.newPage(), await context.newPage()] as const;
+    const [first, second] = tabs;
+    await first.goto(urls[0]!);
+    await first.getByLabel('Email').fill('ada@example.com');
+    await first.getByLabel('Password').fill('a long password');
+    await first.getByRole('button', { name: 'Create account' }).click();
+    await first.getByText('Mock model').waitFor();
+    await second.goto(urls[1]!);
+    for (const tab of tabs) await tab.getByText('Say hello').waitFor();
+
+    await say(first, 'Tell a story');
+    await second.locator('#draft', { hasText: '1010' }).waitFor();
+    const killed = await until('a member answers', () =>
+      members.find(({ lastOutput }) => lastOutput.includes('answering')),
+    );
+    await killed.end('SIGKILL');
+    const numbers = Array.from({ length: 2_000 }, (_, index) => 1_001 + index).join(' ');
+    for (const tab of tabs)
+      await expect
+        .poll(() => tab.locator('#messages > *').allTextContents(), PATIENCE)
+        .toEqual(['Tell a story', expect.stringMatching(new RegExp(`^\\D+${numbers}\\D+$`))]);
+    expect(members.filter(({ lastOutput }) => lastOutput.includes('answering')).length).toBeGreaterThan(1);
+
+    await say(second, 'readPage');
+    await first.getByText('got 300000 characters from the tool: <b>').first().waitFor();
+
+    await say(first, 'Tell a story');
+    await second.locator('#draft', { hasText: '1010' }).waitFor();
+    await second.getByRole('button', { name: 'Stop' }).click();
+    await first.getByText('Stopped.').waitFor();
+
+    await say(first, 'Remind me in 1 second to drink water');
+    await second.locator('.reminder', { hasText: 'drink water' }).waitFor();
+
+    await first.goto(urls.find((_, at) => members[at] !== killed)!);
+    await first.getByRole('button', { name: 'Sign out' }).click();
+    await first.getByLabel('Email').waitFor();
+    expect(errors).toEqual([]);
+  },
+);

@@ -6,6 +6,7 @@ export type { CallGate } from './core/call-gate.js';
 export { readMerged } from './data/group-reads.js';
 export { lendClient, type LentClient } from './flotilla-client.js';
 export { exactNumber, roundedNumbersIn } from './data/json-numbers.js';
+export { whenIndexed } from './json-lines/indexed-import.js';
 export { scanWithTtl } from './json-lines/export-lines.js';
 export { bytesOf } from './data/arguments.js';
 export type { Caller } from './data/call.js';

@@ -36,8 +36,10 @@ export {
   encodeKeys,
   type RestoreOutcome,
   restoreReportOf,
+  type SavedWork,
   SAVED_WORK_BYTES_MAX,
 } from './databases/saved-work.js';
+export { restoredTimers } from './databases/restored-timers.js';
 export { deleteWork, writerOfWork } from './databases/stored-work.js';
 export type { DatabaseHandler, TenantQueue } from './databases/tenant-route.js';
 export type { Replayed, TenantWork } from './databases/tenant-work.js';

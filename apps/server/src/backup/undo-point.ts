@@ -100,3 +100,13 @@ export function undoJson({ point, failure }: Undo, command: string | undefined):
   if (point !== undefined) return { undo: { ...point, command } };
   return failure === undefined ? {} : { undo: { failure } };
 }
+
+/** Runs the writes of a restore. If they fail after a part, it prints the command of `undoCommand`. */
+export async function withUndoNotice<T>(command: string | undefined, writes: () => Promise<T>): Promise<T> {
+  try {
+    return await writes();
+  } catch (error) {
+    if (isFlotillaError(error) && error.outcome === 'unknown') for (const text of undoLines(command)) errorLine(text);
+    throw error;
+  }
+}

@@ -12,6 +12,7 @@ import { kvImportCommand } from './kv-import.js';
 import { withLockOption } from './kv-lock.js';
 import { kvNumberCommand } from './kv-numbers.js';
 import { type KvReadOptions, readCommand, scanSelectorOf } from './kv-options.js';
+import { kvRestoreCommand } from './kv-restore.js';
 import { kvTxnCommand } from './kv-txn.js';
 import { kvUpdateCommand } from './kv-update.js';
 import { kvWatchCommand } from './kv-watch.js';
@@ -34,6 +35,7 @@ export function kvCommand(): Command {
     kvWatchCommand(),
     kvExportCommand(),
     withLockOption(kvImportCommand()),
+    kvRestoreCommand(),
   ]);
 }
 

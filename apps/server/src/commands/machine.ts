@@ -8,6 +8,7 @@ import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
 import { json, line } from '../output/print.js';
 import { listingCommands } from './machine-listing.js';
+import { machineRestoreCommand } from './machine-restore.js';
 import { callText, itemText, MACHINE_HELP, WHOLE } from './machine-text.js';
 import { workCommands } from './machine-work.js';
 import { migrateAll } from './migrate-all.js';
@@ -16,8 +17,8 @@ import { migrateAll } from './migrate-all.js';
 export function machineCommand(): Command {
   return commandGroup(
     'machine',
-    'inspect, search and migrate typed machines, and retry or drop their timers, effects and messages',
-    [...listingCommands(), showCommand(), migrateCommand(), ...workCommands()],
+    'inspect, search, migrate and restore typed machines, and retry or drop their timers, effects and messages',
+    [...listingCommands(), showCommand(), migrateCommand(), machineRestoreCommand(), ...workCommands()],
   );
 }
 

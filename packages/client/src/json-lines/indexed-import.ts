@@ -8,7 +8,10 @@ import type { LinesContext } from './lines-api.js';
 const WAIT_MS = { most: 10_000, pause: 200 };
 
 /** Resolves once no vShard has imported instances that lack their entries, or that cannot be found out. */
-export async function whenIndexed({ store, runtime }: LinesContext, signal: AbortSignal): Promise<void> {
+export async function whenIndexed(
+  { store, runtime }: Pick<LinesContext, 'store' | 'runtime'>,
+  signal: AbortSignal,
+): Promise<void> {
   try {
     for (const until = runtime.now() + WAIT_MS.most; runtime.now() < until; await pause(runtime, WAIT_MS.pause, signal))
       if (!(await hasAny(store.scan({ prefix: importNotesPrefix() }, { keysOnly: true, bufferedPairsMax: 1, signal }))))

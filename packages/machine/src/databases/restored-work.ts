@@ -1,28 +1,14 @@
 // The keys that a tenant gets when it is restored from a backup. All its timers and marks are replaced, so that nothing
 // of the abandoned time acts on the restored rows.
-import {
-  AWAITED_PREFIX,
-  encodeHead,
-  encodeTimer,
-  type Failure,
-  type Head,
-  TIMER_PREFIX,
-  timeOfTimer,
-  WORK_SUFFIX,
-} from '@flotilla/machine-format/internal';
+import { AWAITED_PREFIX, encodeHead, type Head, WORK_SUFFIX } from '@flotilla/machine-format/internal';
 import { emptyEntry, encodeEntry, type Put } from '../instance/change-entry.js';
 import { type StoredInstance, valueAt } from '../outbox/outbox-keeper.js';
-import { itemOfTimer, putsOfKeptItem } from '../timers/kept-timers.js';
+import { restoredTimers } from './restored-timers.js';
 import { encodeKeys, type RestoreOutcome, type SavedWork } from './saved-work.js';
 import { keptCommandsIn } from './stored-work.js';
 
 /** The keys that go with the file's own entry, and those of each entry before it. */
 const PART_BYTES = 256 * 1_024;
-
-const RESTORED: Failure = {
-  name: 'RestoredError',
-  message: 'the tenant was restored from a backup, and this timer may have run since that backup',
-};
 
 /** The parts of the entries of a restore. */
 export interface RestoredWork {
@@ -44,27 +30,9 @@ export function restoredWork(
   next: Pick<Head, 'id' | 'timeMs'>,
 ): RestoredWork {
   const nowMs = next.timeMs;
-  const puts: Put[] = [];
-  let timers = 0;
-  for (const [id, call] of saved.timers) {
-    if (timeOfTimer(id) <= nowMs) {
-      puts.push(...putsOfKeptItem({ ...itemOfTimer(id, call, RESTORED, nowMs), failures: 0 }));
-    } else {
-      puts.push({ suffix: TIMER_PREFIX + id, value: encodeTimer(call) });
-      timers++;
-    }
-  }
-  // One that waited for its code may have got it since, so it must not run by itself.
-  for (const { awaitsCode, ...item } of saved.kept)
-    puts.push(...putsOfKeptItem(awaitsCode === true ? { ...item, error: RESTORED } : item));
-  const kept = new Set(saved.kept.map(({ id }) => id));
-  // An effect whose `done` has thrown has ended, although its mark is still there.
   const ended = new Set(keptCommandsIn(tenant.store, tenant.address.stored).values());
-  const stillAwaited = [...saved.awaited].filter(
-    (id) => !kept.has(id) && !ended.has(id) && valueAt(tenant, AWAITED_PREFIX + id) !== undefined,
-  );
-  for (const id of stillAwaited) puts.push({ suffix: AWAITED_PREFIX + id, value: new Uint8Array(0) });
-
+  const isMarked = (id: string): boolean => valueAt(tenant, AWAITED_PREFIX + id) !== undefined;
+  const { puts, timers, stillAwaited } = restoredTimers(saved, { owner: 'tenant', nowMs, ended, isMarked });
   const head = { ...base, ...next, timers, timersSet: Math.max(base.timersSet, saved.timersSet) };
   const [own = [], ...others] = inParts(puts);
   const prefix = `/restore/${next.id.toString(36)}/`;

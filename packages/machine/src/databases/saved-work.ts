@@ -63,7 +63,7 @@ export function decodeSavedWork(bytes: Uint8Array): SavedWork {
     }
   } catch (error) {
     if (!isFlotillaError(error, 'MalformedFrame')) throw error;
-    throw invalidArgument('path', `the timers or effects of the tenant are damaged in this backup: ${error.message}`);
+    throw invalidArgument('path', `the timers or effects are damaged in this backup: ${error.message}`);
   }
   // A mailbox may also have the work of an earlier tenant with this key.
   const kept = failed.filter(({ id, isCommand }) => isCommand === true && awaited.has(id));

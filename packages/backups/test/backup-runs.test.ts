@@ -124,7 +124,7 @@ test('the encrypted folder of a predecessor demands a key, and that of a strange
 });
 
 test('a cluster that finds the index of a copy moves to a new folder, and leaves the old one alone', async () => {
-  const { writer, addIndex, seriesAt, paths, copies } = await scene();
+  const { writer, objects, addIndex, seriesAt, paths, copies } = await scene();
   const { runs, record } = await writer({ others: [undefined] });
   await runs.run();
   const { folder } = record.current;
@@ -134,6 +134,10 @@ test('a cluster that finds the index of a copy moves to a new folder, and leaves
   expect(record.current.lastPoint?.path).toMatch(new RegExp(`^${folder}-`));
   expect(paths(new RegExp(`^${folder}/`))).toEqual(before);
   expect((await copies()).olderCopies).toMatchObject([{ kind: 'former', cluster: folder }]);
+  for (const path of before) objects.delete(path);
+  expect(await copies()).not.toHaveProperty('olderCopies');
+  await writer();
+  expect((await copies()).olderCopies).toMatchObject([{ kind: 'not-pruned' }]);
 });
 
 test('nothing is pruned while the last good point is not whole', async () => {

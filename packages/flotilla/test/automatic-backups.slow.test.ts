@@ -322,7 +322,6 @@ test('backups that a restart has dropped are a problem until they are turned off
     const { member, problems } = await start(0, { backups: undefined });
     await until('they are missed', async () => (await problems())[0]?.kind === 'backup_dropped');
     const client = await member.client();
-    expect(await client.admin.erase()).toMatchObject({ olderCopies: [{ kind: 'not-pruned' }] });
     await client.admin.backupOff();
     expect(await problems()).toEqual([]);
     await member.stop();
@@ -353,6 +352,4 @@ test('a restored cluster keeps the encryption of its predecessor, finds its poin
   await tenants.copyFrom(at('backups'), { key: 'a', at: point.timeMs + 1 });
   expect(await tenants.of('a').texts()).toEqual(['of the predecessor']);
   expect((await admin.erase()).olderCopies).toMatchObject([{ kind: 'former', to: point.to, cluster: point.cluster }]);
-  rmSync(at(`backups/${point.cluster}`), { recursive: true });
-  expect(await admin.erase()).not.toHaveProperty('olderCopies');
 });

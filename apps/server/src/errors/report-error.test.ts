@@ -13,9 +13,12 @@ function reported(words: string, error: unknown): { code: number; text: string }
 const closed = new FlotillaError('ConnectionClosed', { message: 'it hung up', details: { address: 'ws://a' } });
 const systemError = (code: string) => Object.assign(new Error(code), { code, syscall: 'open' });
 
-test.each(['kv put a b', 'members remove 1', 'split 1'])('"%s" may have been applied', (words) => {
-  expect(reported(words, closed)).toEqual({ code: 5, text: expect.stringContaining('may or may not') });
-});
+test.each(['kv put a b', 'members remove 1', 'split 1', 'machine restore b m'])(
+  '"%s" may have been applied',
+  (words) => {
+    expect(reported(words, closed)).toEqual({ code: 5, text: expect.stringContaining('may or may not') });
+  },
+);
 
 test.each(['kv get a', 'members list', 'status', 'backup file'])('"%s" applies nothing', (words) => {
   expect(reported(words, closed)).toEqual({ code: 4, text: 'flotilla: ConnectionClosed: it hung up\n' });

@@ -5,8 +5,10 @@ import type { commands, Effects, Message, queries, ToolCall } from './chat.ts';
 import { model } from './model.ts';
 import { toolsFor } from './tools.ts';
 
-/** Each stored piece is a replicated write, so the text of this time becomes one piece. */
+/** Each piece is a replicated write. So text is collected, and a short piece waits longer for more. */
 const PIECE_EVERY_MS = 100;
+const SHORT_PIECE_EVERY_MS = 1_000;
+const SHORT_PIECE_LENGTH = 30;
 const SILENCE_MS_MAX = 120_000;
 const ANSWER_LENGTH_MAX = 100_000;
 /** The arguments of an effect may have 128 KiB, and a character has up to three bytes. */
@@ -34,12 +36,16 @@ export const effects = {
       onError: () => undefined,
     });
     const calls: ToolCall[] = [];
-    let [text, storedLength] = ['', 0];
+    let [text, storedLength, storedAt] = ['', 0, 0];
     const storePiece = (): void => {
       const end = /[\uD800-\uDBFF]/.test(text.slice(-1)) ? text.length - 1 : text.length; // Keeps an emoji whole.
-      if (end > storedLength) void this.instance.addPiece(text.slice(storedLength, (storedLength = end)));
+      if (end === storedLength) return;
+      void this.instance.addPiece(text.slice(storedLength, end));
+      [storedLength, storedAt] = [end, Date.now()];
     };
-    const timer = setInterval(storePiece, PIECE_EVERY_MS);
+    const timer = setInterval(() => {
+      if (text.length - storedLength > SHORT_PIECE_LENGTH || Date.now() - storedAt > SHORT_PIECE_EVERY_MS) storePiece();
+    }, PIECE_EVERY_MS);
     try {
       for await (const part of stream) {
         if (part.type === 'error') throw errorOfModel(part.error);

@@ -25,7 +25,7 @@ export function showView({ messages, draft, isBusy, reminders }: View): void {
   Object.assign(find('#draft'), { textContent: draft || '…', hidden: !isBusy });
   find('#empty').hidden = messages.length > 0;
   find('#stop').hidden = !isBusy;
-  Object.assign(find('#send'), { hidden: isBusy, disabled: isBusy });
+  find<HTMLButtonElement>('#send').disabled = isBusy;
   find('#reminders').replaceChildren(
     ...reminders.map(({ dueAt, text }) => create('li', `Reminder for ${new Date(dueAt).toLocaleString()}: ${text}`)),
   );

@@ -47,11 +47,8 @@ export class TenantMigrations {
    */
   run(connection: PlainConnection, subject: string, { given = this.own, reverted }: MigrationChoice = {}): void {
     connection.ownScript(CREATE_HISTORY);
-    const { pending, unknown, conflict } = compareTenantHistory(
-      this.#historyOf(connection),
-      given.migrations,
-      reverted,
-    );
+    const history = this.#historyOf(connection);
+    const { pending, unknown, conflict } = compareTenantHistory(history, given.migrations, reverted);
     const at = (index: number): MigrationScript => given.migrations[index] as MigrationScript;
     if (conflict !== undefined)
       throw invalidConfig(at(conflict.at).label, `for ${subject}, it ${conflictText(conflict.ran)}`);

@@ -177,7 +177,8 @@ test('the tutorial prints what its page shows, and its poll is restored from a b
 
 test('require() loads all three entries, and they share their classes', async () => {
   const file = { name: 'required.cjs', code: `${COMMON_JS_EXAMPLE}greet().then(console.log);\n` };
-  expect(await type('node required.cjs', await saved(file))).toBe('hello\n');
+  // Jest cannot require an ES module, and with this flag Node cannot either.
+  expect(await type('node --no-experimental-require-module required.cjs', await saved(file))).toBe('hello\n');
 });
 
 test('a client, its locks, pairs and errors from require() work with code from import', async () => {

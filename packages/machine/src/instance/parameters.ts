@@ -12,6 +12,7 @@ export interface ParameterCounts {
 
 const KNOWN = new WeakMap<object, ParameterCounts>();
 const LAYOUT = /^(?:WhiteSpace|LineTerminatorSequence)$|Comment$/;
+const WORD = /[\p{ID_Continue}$\u200C\u200D]+/gu;
 const NATIVE = /\{\s*\[native code\]\s*\}\s*$/;
 
 /** Unlike a function's `length`, it counts those with defaults. Infinity if the function may take any number. */
@@ -23,7 +24,7 @@ export function countsInText(text: string): ParameterCounts {
   const tokens = tokensOf(text);
   const list = parameterListOf(text, tokens);
   if (list === undefined) return { declared: Infinity, read: Infinity };
-  return { declared: list.length, read: list.findLastIndex((parameter) => isRead(text, tokens, parameter)) + 1 };
+  return { declared: list.length, read: list.findLastIndex((parameter) => isRead(tokens, parameter)) + 1 };
 }
 
 /** Whether a function may read the argument at a position, which counts from 0. */
@@ -31,12 +32,12 @@ export function readsArgument(text: string, position: number): boolean {
   const tokens = tokensOf(text);
   const list = parameterListOf(text, tokens);
   const parameter = list?.[position];
-  return list === undefined || (parameter !== undefined && isRead(text, tokens, parameter));
+  return list === undefined || (parameter !== undefined && isRead(tokens, parameter));
 }
 
 /** Only a plain name can be unread: a default may have side effects, and a pattern may throw. */
-function isRead(text: string, tokens: readonly Token[], [name, ...others]: readonly Token[]): boolean {
-  return name === undefined || others.length > 0 || mayRead(text, tokens, name);
+function isRead(tokens: readonly Token[], [name, ...others]: readonly Token[]): boolean {
+  return name === undefined || others.length > 0 || mayRead(tokens, name);
 }
 
 function tokensOf(text: string): readonly Token[] {
@@ -72,12 +73,13 @@ function nestingOf({ type, value }: Token): number {
 }
 
 /** Any other variable with the parameter's name counts as a read, since tokens do not show scopes. */
-function mayRead(text: string, tokens: readonly Token[], parameter: Token): boolean {
+function mayRead(tokens: readonly Token[], parameter: Token): boolean {
   const name = parameter.value;
   // `eval` can read any variable, and an escape can spell any name.
   if (tokens.some(({ type, value }) => type === 'IdentifierName' && /^eval$|\\/.test(value))) return true;
   // A tokenizer can mistake a division for a regular expression, or the reverse, and then code for a string.
-  if (tokens.some(({ value }) => value.startsWith('/'))) return text.split(name).length > 2;
+  if (tokens.some(({ value }) => value.startsWith('/')))
+    return tokens.flatMap(({ value }) => value.match(WORD) ?? []).filter((word) => word === name).length > 1;
   return tokens.some((token, at) => token.value === name && token !== parameter && !isProperty(tokens, at));
 }
 

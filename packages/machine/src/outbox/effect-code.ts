@@ -18,7 +18,14 @@ import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
-import { needsResult, resultError, type StoredResult, storedResultOf, tooLarge } from './effect-result.js';
+import {
+  needsResult,
+  resultError,
+  type StoredResult,
+  storedResultOf,
+  tooLarge,
+  withoutUnreadResult,
+} from './effect-result.js';
 import { effectAmong } from './effect-version.js';
 import type { FailurePrinter } from './failure-printer.js';
 import type { OutboxLevel } from './outbox-level.js';
@@ -127,13 +134,15 @@ export class EffectCode {
     try {
       const returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
       if (item.done !== undefined) stored = storedResultOf(returned, args, node.mayUse(FeatureLevel.streamedText));
+      const machine = machines.get(address.machine) as AnyMachine;
+      stored = withoutUnreadResult(stored, machine, item);
       if (!stored.isLost && stored.bytes > BELOW_LEVEL_11_BYTES_MAX && !(await this.#takesLargeResults(signal)))
         stored = tooLarge(
           stored.bytes,
           BELOW_LEVEL_11_BYTES_MAX,
           'upgrade all members, since cluster level 11 takes more',
         );
-      if (stored.isLost && needsResult(machines.get(address.machine) as AnyMachine, item)) throw resultError(stored);
+      if (stored.isLost && needsResult(machine, item)) throw resultError(stored);
     } catch (thrown) {
       if (signal.aborted || own?.isCutOffBy(thrown) === true) {
         if (!signal.aborted && own?.hasReached === false) this.#reportCutOff(address, item, thrown);

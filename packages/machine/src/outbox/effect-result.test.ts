@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../define-machine.js';
-import { needsResult, storedResultOf } from './effect-result.js';
+import { needsResult, storedResultOf, withoutUnreadResult } from './effect-result.js';
 
 class Charge {
   readonly id = 7n;
@@ -40,6 +40,10 @@ const machine = defineMachine({
     takesAll: (state, ...all: unknown[]) => void state.seen.push(all),
     takesNothing: (state) => void state.seen.push(0),
     skips: (state, _result: unknown, id: number) => void state.seen.push(id),
+    divides(state, _: unknown, id: number) {
+      /* _ is not needed. */
+      state.seen.push('order_state', id / 2);
+    },
     checks(state, result: unknown) {
       state.seen.push(this.resultLost === true ? 'lost' : result);
     },
@@ -52,9 +56,20 @@ test.each([
   ['isMissing', undefined, true],
   ['takesNothing', 'reads', false],
   ['skips', 'reads', false],
+  ['divides', 'reads', false],
   ['checks', undefined, false],
   ['checks', 'reads', true],
 ])('with done %s and failed %s, the need for the result is %s', (done, failed, isNeeded) => {
   const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done, failed };
   expect(needsResult(machine, item)).toBe(isNeeded);
+});
+
+test.each([
+  ['skips', 100_000, false],
+  ['skips', 200_000, true],
+  ['reads', 200_000, false],
+  ['checks', 200_000, false],
+])('with done %s, leaving out a result of %i bytes is %s', (done, length, isLost) => {
+  const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done };
+  expect(withoutUnreadResult(storedResultOf('x'.repeat(length), [], true), machine, item).isLost).toBe(isLost);
 });

@@ -11,6 +11,9 @@ import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
 import { readsArgument } from '../instance/parameters.js';
 
+/** Up to this size, a result is stored even if its `done` does not read it, as a later release may (bytes). */
+const UNREAD_BYTES_MAX = 128 * 1_024;
+
 /** A result as `done` gets it. `bytes` is the size of all arguments of that command. */
 interface KeptResult {
   readonly isLost: false;
@@ -64,14 +67,28 @@ export function resultError({ code, reason }: LostResult): Error {
  * Whether the `done` of an effect cannot run without the result. One that checks `resultLost` can, and is the only
  * command to hear of the effect's end if there is no `failed`.
  */
-export function needsResult(machine: AnyMachine, { done = '', failed, version = 0 }: StoredOutboxItem): boolean {
+export function needsResult(machine: AnyMachine, item: StoredOutboxItem): boolean {
+  return someDoneReads(machine, item, (text) => item.failed !== undefined || !/\bresultLost\b/.test(text));
+}
+
+/** A large result that no `done` reads would only burden the log and the memory of all replicas. */
+export function withoutUnreadResult(stored: StoredResult, machine: AnyMachine, item: StoredOutboxItem): StoredResult {
+  if (stored.isLost || stored.bytes <= UNREAD_BYTES_MAX || someDoneReads(machine, item, () => true)) return stored;
+  return { isLost: true, code: 'LimitExceeded', reason: `takes ${stored.bytes} bytes, and is never read` };
+}
+
+/** @param counts Gets the source of one version's `done` */
+function someDoneReads(
+  machine: AnyMachine,
+  { done = '', version = 0 }: StoredOutboxItem,
+  counts: (text: string) => boolean,
+): boolean {
   const having = versionsOf(machine).filter((each) => each.version >= version && Object.hasOwn(each.commands, done));
-  const needs = ({ commands, schemas = {} }: AnyMachine): boolean => {
+  const reads = ({ commands, schemas = {} }: AnyMachine): boolean => {
     const text = Function.prototype.toString.call(commands[done]);
-    if (failed === undefined && /\bresultLost\b/.test(text)) return false;
-    return Object.hasOwn(schemas, done) || readsArgument(text, 1);
+    return counts(text) && (Object.hasOwn(schemas, done) || readsArgument(text, 1));
   };
-  return having.length === 0 || having.some(needs);
+  return having.length === 0 || having.some(reads);
 }
 
 /** The result is checked inside an array, as the arguments of `done` will hold it. */

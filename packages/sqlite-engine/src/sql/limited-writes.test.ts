@@ -35,3 +35,9 @@ test('no sequence of words makes it throw, and other errors stay as they are', (
     }),
   );
 });
+
+test('the advice says so if it changes the order of the parameters', () => {
+  const mentionsOrder = (sql: string) => limitRefusal(sql, SYNTAX)?.message.includes('come last');
+  expect(mentionsOrder('UPDATE t SET a = ? RETURNING a + ? LIMIT ?')).toBe(true);
+  expect(mentionsOrder('UPDATE t SET a = ? RETURNING a LIMIT ?')).toBe(false);
+});

@@ -27,7 +27,10 @@ export function limitRefusal(script: string, error: unknown): FlotillaError | un
   if (!words.some(({ token }) => token === 'limit')) return undefined;
   const rewritten = sql.length > SHOWN_LENGTH_MAX ? undefined : withSubquery(sql, words, verb);
   const cause = `the SQLite of Node and Deno has no LIMIT on ${keyword.toUpperCase()}`;
-  const advice = `In a table WITHOUT ROWID, select its primary key. Choose the rows in a subquery: ${rewritten ?? FORM}`;
+  const order = /\breturning\b.*\?/is.test(rewritten ?? sql)
+    ? 'With the subquery, the values for each ? of RETURNING come last. '
+    : '';
+  const advice = `${order}In a table WITHOUT ROWID, select its primary key. Choose the rows in a subquery: ${rewritten ?? FORM}`;
   return refused(sql, `${cause}. ${advice}`);
 }
 

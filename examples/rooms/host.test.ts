@@ -231,7 +231,11 @@ async function carelessWall(room: string): Promise<LiveObject> {
   let hasNul = false;
   return {
     ...object,
-    receive: (peer, data) => (String(data).includes('\\u0000') ? void (hasNul = true) : object.receive(peer, data)),
+    receive(peer, data) {
+      if (!String(data).includes('\\u0000')) return object.receive(peer, data);
+      hasNul = true;
+      peer.send('{ "kind": "pong" }');
+    },
     async save() {
       if (hasNul) await walls.of(room).save((await walls.of(room).open()).counter, [{ id: '', user: '', text: '\0' }]);
       await object.save();
@@ -260,6 +264,46 @@ test.for([
   peers[1]?.close('Good night.');
   expect(await expelled.promise).toBe('Good night.');
   expect((await walls.of(room).open()).notes.map((stored) => stored.text)).toEqual(['before', 'after']);
+});
+
+test('of two visitors who always send together, only the sender of what cannot be stored is refused', async () => {
+  let hasChanged = Promise.withResolvers<void>();
+  let mayReturn = Promise.withResolvers<void>();
+  const { address } = await startHost(async (room) => {
+    const object = await carelessWall(room);
+    return {
+      ...object,
+      async receive(peer, data) {
+        await object.receive({ ...peer, send: () => undefined }, data);
+        hasChanged.resolve();
+        if (data === note('\0')) await mayReturn.promise;
+      },
+    };
+  });
+  const closeCodes = async (): Promise<unknown[]> => {
+    [hasChanged, mayReturn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const [guilty, innocent] = [await visit(`${address}/together`), await visit(`${address}/together`)];
+    guilty.socket.send(note('\0'));
+    await hasChanged.promise;
+    innocent.socket.send(note('fine'));
+    // The pong shows that the host has the note.
+    innocent.socket.ping();
+    await Promise.race([once(innocent.socket, 'pong'), innocent.closed]);
+    mayReturn.resolve();
+    return [(await guilty.closed)[0], (await innocent.closed)[0]];
+  };
+  expect((await closeCodes())[1]).toBe(1006);
+  expect(await closeCodes()).toEqual([MESSAGE_REFUSED, 1006]);
+});
+
+test('a visitor is not blamed for a change that the object has made by itself', async () => {
+  const { address } = await startHost(async (room, requestSave) => {
+    const object = await carelessWall(room);
+    return { ...object, receive: (peer) => (requestSave(), object.receive(peer, note('\0'))) };
+  });
+  const page = await visit(`${address}/own-change`);
+  page.socket.send(note('fine'));
+  expect((await page.closed)[0]).toBe(1006);
 });
 
 test('a member relays to the host, and takes over when the host stops', async () => {

@@ -4,6 +4,7 @@ import { timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { FlotillaClient, Lock } from 'flotilla';
 import { WebSocket, WebSocketServer } from 'ws';
 import { HostedRoom } from './hosted-room.ts';
@@ -12,6 +13,8 @@ import { sendOrDrop } from './visit.ts';
 
 const LOCK_TTL_MS = 5_000;
 const PING_EVERY_MS = 5_000;
+/** Pages have connected again by then, and have resent their messages. */
+const CAREFUL_MS = 30_000;
 const MESSAGE_BYTES_MAX = 64 * 1024;
 /** These codes say that the other side has sent no code, and must not be sent (RFC 6455, section 7.4.1). */
 const CODES_WITHOUT_FRAME = new Set([1005, 1006]);
@@ -43,6 +46,7 @@ export class Host {
   readonly #server = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_BYTES_MAX });
   /** A room resolves to undefined if another member has its lock. */
   readonly #rooms = new Map<string, Promise<HostedRoom | undefined>>();
+  readonly #carefulRooms = new Set<string>();
   /** Relays prove themselves with it. They read it from the lock, for which no page has a grant. */
   readonly #secret = crypto.randomUUID();
 
@@ -130,8 +134,16 @@ export class Host {
     try {
       lock = await this.#options.client.tryLock(`host/${room}`, { value, ttlMs: LOCK_TTL_MS });
       if (lock === undefined) return undefined;
-      const object = await this.#options.open(room, () => hosted?.afterSave(() => undefined));
-      return (hosted = new HostedRoom(object, lock, () => this.#rooms.delete(room)));
+      const object = await this.#options.open(room, () => hosted?.requestSave());
+      hosted = new HostedRoom(object, lock, {
+        isCareful: () => this.#carefulRooms.has(room),
+        beCareful: () => {
+          this.#carefulRooms.add(room);
+          void sleep(CAREFUL_MS, undefined, { ref: false }).then(() => this.#carefulRooms.delete(room));
+        },
+        onEnd: () => this.#rooms.delete(room),
+      });
+      return hosted;
     } finally {
       if (hosted === undefined) {
         await lock?.release();

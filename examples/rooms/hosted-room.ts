@@ -7,27 +7,41 @@ import { Visit, type VisitedRoom } from './visit.ts';
 
 /** A host that stops, or gives up a room, waits this long for the object's calls, and as long for its last save. */
 const GRACE_MS = 2_000;
+/** In a careful room, a call waits at most this long for the one before it. */
+const CALL_MS_MAX = 10_000;
 /** A save with such an error is refused for its content, so the next host could not store that either. */
 const UNSTORABLE = new Set(['InvalidArgument', 'LimitExceeded']);
+
+/** What a room needs of its host. */
+export interface RoomHost {
+  /** A careful room saves after each call of the object, before the next call begins. That shows who is to blame. */
+  isCareful(): boolean;
+  /** A save was refused for its content, and the room cannot tell whose message it was. */
+  beCareful(): void;
+  onEnd(): void;
+}
 
 export class HostedRoom implements VisitedRoom {
   readonly name: string;
   readonly object: LiveObject;
   readonly #lock: Lock;
-  readonly #onEnd: () => void;
+  readonly #host: RoomHost;
   /** A visit stays until it has left, and a save has followed. */
   readonly #visits = new Set<Visit>();
   /** The steps that wait for the next save. */
-  readonly #waiting: { step: () => void; sender: Visit | undefined }[] = [];
+  readonly #waiting: (() => void)[] = [];
+  /** The calls of the object that may have made an unsaved change. Only `receive` has a sender. */
+  readonly #unsavedCalls = new Set<{ sender: Visit | undefined }>();
+  #carefulCalls: Promise<unknown> = Promise.resolve();
   #saves: Promise<void> = Promise.resolve();
   #maySave = true;
   #ending: Promise<void> | undefined;
 
-  constructor(object: LiveObject, lock: Lock, onEnd: () => void) {
+  constructor(object: LiveObject, lock: Lock, host: RoomHost) {
     this.name = lock.name;
     this.object = object;
     this.#lock = lock;
-    this.#onEnd = onEnd;
+    this.#host = host;
     lock.signal.addEventListener('abort', () => this.#endWithoutSave());
   }
 
@@ -47,9 +61,23 @@ export class HostedRoom implements VisitedRoom {
     );
   }
 
+  call(work: () => void | Promise<void>, sender?: Visit): Promise<void> {
+    if (!this.#host.isCareful()) return this.#callNow(work, sender);
+    const start = this.#carefulCalls.then(() => this.#saves);
+    const result = start.then(() => this.#callNow(work, sender));
+    this.#carefulCalls = start.then(() => within(CALL_MS_MAX, Promise.allSettled([result])));
+    return result;
+  }
+
+  /** Saves a change that the object has made by itself. A careful room must find a sender despite a fast timer. */
+  requestSave(): void {
+    if (this.#host.isCareful()) this.afterSave(() => undefined);
+    else void this.#callNow(() => undefined);
+  }
+
   /** One save is in flight. The next save serves all steps that arrive meanwhile. */
-  afterSave(step: () => void, sender?: Visit): void {
-    if (this.#maySave && this.#waiting.push({ step, sender }) === 1) this.#saves = this.#saves.then(() => this.#save());
+  afterSave(step: () => void): void {
+    if (this.#maySave && this.#waiting.push(step) === 1) this.#saves = this.#saves.then(() => this.#save());
   }
 
   giveUp(error: unknown): void {
@@ -62,13 +90,23 @@ export class HostedRoom implements VisitedRoom {
     return (this.#ending ??= this.#end());
   }
 
+  async #callNow(work: () => void | Promise<void>, sender?: Visit): Promise<void> {
+    const call = { sender };
+    this.#unsavedCalls.add(call);
+    try {
+      await work();
+    } finally {
+      this.afterSave(() => this.#unsavedCalls.delete(call));
+    }
+  }
+
   async #end(): Promise<void> {
     for (const visit of this.#visits) visit.drop();
-    await withinGrace(Promise.all([...this.#visits].map(({ left }) => left)));
-    await withinGrace(this.#endObject());
+    await within(GRACE_MS, Promise.all([...this.#visits].map(({ left }) => left)));
+    await within(GRACE_MS, this.#endObject());
     this.#maySave = false;
     await this.#lock.release();
-    this.#onEnd();
+    this.#host.onEnd();
   }
 
   async #endObject(): Promise<void> {
@@ -96,16 +134,21 @@ export class HostedRoom implements VisitedRoom {
     try {
       await this.object.save();
       this.#lock.signal.throwIfAborted();
-      for (const { step } of waiting) step();
+      for (const step of waiting) step();
     } catch (error) {
-      // Among several senders, the host cannot tell whose message it was. Their pages send again.
-      const [sender, another] = new Set(waiting.flatMap((each) => each.sender ?? []));
-      if (isFlotillaError(error) && UNSTORABLE.has(error.code) && another === undefined) sender?.refuseUnstorable();
+      if (isFlotillaError(error) && UNSTORABLE.has(error.code)) this.#blame();
       this.giveUp(error);
     }
   }
+
+  /** If the change may have come from anybody else, all pages send again, and the next room finds the sender. */
+  #blame(): void {
+    const [sender, ...others] = new Set([...this.#unsavedCalls].map((call) => call.sender));
+    if (sender !== undefined && others.length === 0) sender.refuseUnstorable();
+    else this.#host.beCareful();
+  }
 }
 
-function withinGrace(work: Promise<unknown>): Promise<unknown> {
-  return Promise.race([work, sleep(GRACE_MS, undefined, { ref: false })]);
+function within(ms: number, work: Promise<unknown>): Promise<unknown> {
+  return Promise.race([work, sleep(ms, undefined, { ref: false })]);
 }

@@ -12,8 +12,10 @@ const REASON_BYTES_MAX = 123;
 export interface VisitedRoom {
   readonly name: string;
   readonly object: LiveObject;
-  /** Runs the step once all changes so far are stored. `sender` has sent a message that may have made one. */
-  afterSave(step: () => void, sender?: Visit): void;
+  /** Runs a call of the object, and starts a save after it. `sender` is set if the call handles a message. */
+  call(work: () => void | Promise<void>, sender?: Visit): Promise<void>;
+  /** Runs the step once all changes so far are stored. */
+  afterSave(step: () => void): void;
   giveUp(error: unknown): void;
 }
 
@@ -62,9 +64,8 @@ export class Visit {
 
   async #join(): Promise<void> {
     try {
-      await this.#room.object.join(this.#peer);
+      await this.#room.call(() => this.#room.object.join(this.#peer));
       this.#hasJoined = true;
-      this.#room.afterSave(() => undefined);
     } catch (error) {
       console.error(`A socket could not join ${this.#room.name}: ${String(error)}`);
       this.#closeAfterSave(JOIN_FAILED, 'The visitor was refused.');
@@ -78,10 +79,9 @@ export class Visit {
   }
 
   async #receive(message: Message): Promise<void> {
-    if (this.#isRefused) return;
     try {
-      await this.#room.object.receive(this.#peer, message);
-      this.#room.afterSave(() => this.#unsavedMessages--, this);
+      await this.#room.call(() => (this.#isRefused ? undefined : this.#room.object.receive(this.#peer, message)), this);
+      this.#room.afterSave(() => this.#unsavedMessages--);
     } catch {
       this.#closeAfterSave(MESSAGE_REFUSED, 'The message was refused.');
     }
@@ -89,7 +89,7 @@ export class Visit {
 
   async #leave(): Promise<void> {
     try {
-      if (this.#hasJoined) await this.#room.object.leave(this.#peer);
+      if (this.#hasJoined) await this.#room.call(() => this.#room.object.leave(this.#peer));
     } catch (error) {
       this.#room.giveUp(error);
     }

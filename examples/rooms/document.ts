@@ -30,6 +30,11 @@ type Standing = 'known' | 'expired' | 'lost';
 /** The parts that a page has staged. */
 export type Upload = { name: string; count: number };
 
+/** A page drops its unsaved edits after this error. Any other error may come from a faulty release. */
+export class Refusal extends Error {
+  override name = 'Refusal';
+}
+
 export const migrations = [
   `CREATE TABLE updates (id INTEGER PRIMARY KEY, stamp TEXT NOT NULL, isSnapshot INTEGER NOT NULL DEFAULT 0, data BLOB);
    CREATE INDEX with_data ON updates (id) WHERE data IS NOT NULL;
@@ -40,10 +45,12 @@ export const commands = {
   /** Stores one part of a large update, which `push` completes. */
   stage(db: Database, upload: string, number: number, part: Uint8Array): void {
     checkPart(part);
-    if (typeof upload !== 'string' || upload.length > 36) throw new Error('An upload has a name of up to 36 letters.');
-    if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1) throw new Error('The change is too large.');
+    if (typeof upload !== 'string' || upload.length > 36)
+      throw new Refusal('An upload has a name of up to 36 letters.');
+    if (!Number.isInteger(number) || number < 0 || number >= PARTS_MAX - 1)
+      throw new Refusal('The change is too large.');
     db.prepare('DELETE FROM parts WHERE expiresAt < ?').run(db.now);
-    if (!makeSpace(db, part.length)) throw new Error('The document has no space for it.');
+    if (!makeSpace(db, part.length)) throw new Refusal('The document has no space for it.');
     db.prepare('INSERT OR REPLACE INTO parts VALUES (?, ?, ?, ?)').run(upload, number, db.now + UPLOAD_MS, part);
   },
 
@@ -59,7 +66,7 @@ export const commands = {
       return standing === 'expired' ? 'readFirst' : undefined;
     }
     const update = upload === undefined ? lastPart : joinBytes([...takeParts(db, upload), lastPart]);
-    Y.decodeUpdate(update); // Throws for bytes that are not an update.
+    if (!isWellFormed(update)) throw new Refusal('The change is damaged.');
     // Only compaction frees deleted text, so pastes could otherwise fill the tenant.
     if (update.length > SMALL_UPDATE_BYTES) makeSpace(db, update.length);
     const stamp = crypto.randomUUID();
@@ -96,7 +103,32 @@ export const queries = {
 
 /** Arguments come from a page, whatever their types say. */
 function checkPart(part: Uint8Array): void {
-  if (!(part instanceof Uint8Array) || part.length > PART_BYTES) throw new Error(`Send up to ${PART_BYTES} bytes.`);
+  if (!(part instanceof Uint8Array) || part.length > PART_BYTES) throw new Refusal(`Send up to ${PART_BYTES} bytes.`);
+}
+
+/** Yjs decodes an empty range, or an item that refers to a later item of its own author, but cannot apply them. */
+function isWellFormed(update: Uint8Array): boolean {
+  let decoded: ReturnType<typeof Y.decodeUpdate>;
+  try {
+    decoded = Y.decodeUpdate(update);
+  } catch {
+    return false;
+  }
+  const refersAhead = ({ id, origin, rightOrigin, parent }: Y.Item): boolean =>
+    [origin, rightOrigin, parent].some((to) => to instanceof Y.ID && to.client === id.client && to.clock >= id.clock);
+  return (
+    decoded.structs.every((struct) => struct.length > 0 && !(struct instanceof Y.Item && refersAhead(struct))) &&
+    [...decoded.ds.clients.values()].flat().every(({ len }) => len > 0)
+  );
+}
+
+/** A row that Yjs cannot apply in full must stop neither the pages nor compaction. */
+export function applyRow(doc: Y.Doc, data: Uint8Array, origin?: unknown): void {
+  try {
+    Y.applyUpdate(doc, data, origin);
+  } catch (error) {
+    console.error(`The rest of an update is left out: ${String(error)}`);
+  }
 }
 
 function standingOf(db: Database, { read, written }: Progress): Standing {
@@ -125,7 +157,7 @@ function storedBytes(db: Database): number {
 
 function takeParts(db: Database, { name, count }: Upload): Uint8Array[] {
   const parts = db.prepare<{ data: Uint8Array }>('SELECT data FROM parts WHERE upload = ? ORDER BY number').all(name);
-  if (parts.length !== count) throw new Error('Parts of the change are missing.');
+  if (parts.length !== count) throw new Refusal('Parts of the change are missing.');
   db.prepare('DELETE FROM parts WHERE upload = ?').run(name);
   return parts.map(({ data }) => data);
 }
@@ -137,7 +169,7 @@ function compact(db: Database, upTo: number): void {
     .all(upTo);
   if (rows.length < 2) return;
   const doc = new Y.Doc();
-  for (const { data } of rows) Y.applyUpdate(doc, data);
+  for (const { data } of rows) applyRow(doc, data);
   db.prepare('DELETE FROM updates WHERE id < ?').run(upTo - KEPT_STAMPS);
   db.prepare('UPDATE updates SET data = NULL WHERE id < ? AND data IS NOT NULL').run(upTo);
   db.prepare('UPDATE updates SET data = ?, isSnapshot = 1 WHERE id = ?').run(Y.encodeStateAsUpdate(doc), upTo);

@@ -11,8 +11,23 @@ import { DocumentSync, type SyncState } from './sync.ts';
 const START = { read: undefined, written: undefined };
 const REPLACED = 'The document was restored or removed.';
 
+/** Stands for a faulty release. The next push throws it. */
+let fault: Error | undefined;
+
 const commands = {
   ...document.commands,
+  push(db: Database, progress: document.Progress, lastPart: Uint8Array, upload?: document.Upload) {
+    const error = fault;
+    fault = undefined;
+    if (error !== undefined) throw error;
+    return document.commands.push(db, progress, lastPart, upload);
+  },
+  /** Stands for a damaged update that `push` has not noticed. The next push compacts it. */
+  addDamagedRow(db: Database): void {
+    db.prepare("INSERT INTO updates (id, stamp, data) VALUES (300, '', ?)").run(updateThatRefersAhead());
+    db.prepare("INSERT INTO updates (id, stamp, data) VALUES (400, '', ?)").run(updateWith('x'));
+    db.prepare("INSERT INTO updates (id, stamp, data) VALUES (499, '', ?)").run(updateWith('x'));
+  },
   /** Stands for a restore. */
   dropRowsAfter: (db: Database, id: number): void => void db.prepare('DELETE FROM updates WHERE id > ?').run(id),
   /** Stands for a long time of typing, during which the stamps of all present rows expire. */
@@ -51,6 +66,29 @@ function updateWith(text: string): Uint8Array {
   doc.getText().insert(0, text);
   return Y.encodeStateAsUpdate(doc);
 }
+
+/** The author 7 inserts "c" after the own item 9, which does not exist. */
+function updateThatRefersAhead(): Uint8Array {
+  return Uint8Array.of(1, 1, 7, 0, 132, 7, 9, 1, 99, 0);
+}
+
+test.for([1_000, 200_000])('a page keeps %i letters while a faulty release makes push throw', async (length) => {
+  const editor = await open(`faulty ${length}`);
+  fault = new ReferenceError('a typo');
+  editor.text.insert(0, 'x'.repeat(length));
+  await editor.saved();
+  expect([fault, (await open(`faulty ${length}`)).text.length]).toEqual([undefined, length]);
+});
+
+test('a row that cannot be applied stops neither the pages nor compaction', async () => {
+  const editor = await open('damaged');
+  await documents.of('damaged').addDamagedRow();
+  await until('the page has the later rows', () => editor.text.length === 2);
+  editor.text.insert(0, 'new ');
+  await editor.saved();
+  expect((await documents.of('damaged').after(START, 0))?.[0]).toMatchObject({ id: 400, isSnapshot: 1 });
+  expect((await open('damaged')).text.toJSON()).toBe('new xx');
+});
 
 test('compaction shortens the rows, and a page whose row was compacted goes on', async () => {
   const tenant = documents.of('compacted');
@@ -211,7 +249,9 @@ test('a page is loaded although another user never pauses', async () => {
 
 test('the commands refuse what no page could read', async () => {
   const tenant = documents.of('refused');
-  await expect(tenant.push(START, Uint8Array.of(9, 9, 9))).rejects.toThrow();
+  const emptyDeletion = Uint8Array.of(0, 1, 7, 1, 0, 0);
+  for (const update of [Uint8Array.of(9, 9, 9), updateThatRefersAhead(), emptyDeletion])
+    await expect(tenant.push(START, update)).rejects.toMatchObject({ name: 'Refusal' });
   await expect(tenant.push(START, 'text' as never)).rejects.toThrow('Send up to');
   await expect(tenant.push(START, updateWith('x'), { name: 'none', count: 1 })).rejects.toThrow('missing');
   await expect(tenant.stage('name', 63, Uint8Array.of(1))).rejects.toThrow('too large');

@@ -2,7 +2,7 @@
 import { isFlotillaError, type Tenants } from 'flotilla/client';
 import * as Y from 'yjs';
 import type * as Document from './document.ts';
-import { joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYTES } from './document.ts';
+import { applyRow, joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYTES } from './document.ts';
 
 const RETRY_MS = 1_000;
 /** If no result has come this long after a write, the page asks whether a restore has taken that write. */
@@ -13,8 +13,8 @@ const OFFLINE_MS = 2_000;
 const READ_AGAIN_MS = 5_000;
 /** The page may no longer read, or its client is closed. */
 const ENDS_OF_READING = new Set(['PermissionDenied', 'Shutdown', 'Unauthorized']);
-/** Another attempt would be refused too. */
-const REFUSALS = new Set(['InvalidArgument', 'LimitExceeded', 'PermissionDenied', 'QuotaExceeded']);
+/** The page may no longer write, or the tenant is full. */
+const ENDS_OF_WRITING = new Set(['PermissionDenied', 'QuotaExceeded']);
 const REPLACED = 'The document was restored or removed.';
 
 export type SyncState = 'loading' | 'offline' | 'saving' | 'saved';
@@ -129,7 +129,7 @@ export class DocumentSync {
       const { written } = this.#progress;
       // If a push has succeeded meanwhile, the tenant has checked the stamps before they expired.
       if (piece.mustCompare && written === checked && !this.#isContainedIn(update)) return this.#end(REPLACED);
-      Y.applyUpdate(this.doc, update, this);
+      applyRow(this.doc, update, this);
       const hasReadWrite = written === checked && (written?.id ?? 0) <= id;
       this.#progress = { read: { id, stamp }, written: hasReadWrite ? undefined : written };
     }
@@ -176,16 +176,24 @@ export class DocumentSync {
     for (let number = 0; number < upload.count; number++)
       await this.#retry(() => documents.of(key).stage(upload.name, number, part(number)));
     // This push uses up the parts, so a repeat must get the first result.
-    const once = documents.of(key, { idempotencyKey: upload.name });
-    return this.#retry(() => once.push(progress, part(upload.count), upload));
+    return this.#retry((idempotencyKey) =>
+      documents.of(key, { idempotencyKey }).push(progress, part(upload.count), upload),
+    );
   }
 
-  async #retry<T>(call: () => Promise<T>): Promise<T> {
-    for (;;) {
+  /** Only a deliberate refusal ends the attempts. */
+  async #retry<T>(call: (idempotencyKey: string) => Promise<T>): Promise<T> {
+    for (let idempotencyKey = crypto.randomUUID(); ;) {
       try {
-        return await call();
+        return await call(idempotencyKey);
       } catch (error) {
-        if (!isFlotillaError(error) || REFUSALS.has(error.code) || this.#endReason !== undefined) throw error;
+        const isRefusal = isFlotillaError(error)
+          ? ENDS_OF_WRITING.has(error.code)
+          : (error as Error).name === 'Refusal';
+        if (isRefusal || this.#endReason !== undefined) throw error;
+        console.error(error);
+        // A command that throws has changed nothing, but the same key would get the same error.
+        if (!isFlotillaError(error)) idempotencyKey = crypto.randomUUID();
         await sleep(RETRY_MS);
       }
     }

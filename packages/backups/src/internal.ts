@@ -2,7 +2,7 @@
 export type { BackupPlace, BackupTools, Cipher } from './store/backup-place.js';
 export type { ByteRange, Listing, ObjectStore, StoredObject } from './store/object-store.js';
 export { type ListedPoint, listPoints } from './reader/list-points.js';
-export type { PointOptions } from './reader/choose-point.js';
+export type { PointOptions, TimeSpan } from './reader/choose-point.js';
 export { openPoint, type RestorePoint } from './reader/open-point.js';
 export { AutomaticBackups } from './schedule/automatic-backups.js';
 export type { BackupOrigin } from './schedule/backup-notes.js';

@@ -49,7 +49,11 @@ async function scene() {
     flotilla,
     shops,
     member: () => member!,
-    json: async (words: string) => JSON.parse((await flotilla(`${words} --json`)).stdout),
+    async json(words: string, exitCode = 0) {
+      const { code, stdout, stderr } = await flotilla(`${words} --json`);
+      expect(code, stderr).toBe(exitCode);
+      return JSON.parse(stdout || stderr);
+    },
     items: (...keys: string[]) => Promise.all(keys.map((key) => shops().of(key).items())),
     async deploy(...migrations: string[]) {
       await member?.stop();
@@ -80,9 +84,9 @@ test('the rows come back, the restore can be undone, and the corrected release d
   expect(await items('a')).toEqual([['coffee']]);
 
   await deploy(FIRST);
-  // The guide finds the damaged tenants by their number of migrations.
-  await shops().of('b').order('milk');
-  expect(await json('tenant show b')).toMatchObject({ migrations: 2 });
+  await shops().of('later').order('milk');
+  const { id } = (await json('tenant show b --migrations')).history[1];
+  expect((await flotilla(`tenant list --ran ${id}`)).stdout.match(/^\w+/gm)).toEqual(['a', 'b', 'c']);
   const { undo, migrations } = await json(`tenant copy-from backups a --at ${time} --yes`);
   expect([migrations, await items('a')]).toEqual([undefined, [['tea for a']]]);
   await json(`${undo.command.replace('flotilla ', '')} --yes --no-point`);
@@ -112,20 +116,42 @@ test('a repeated restore keeps its point, and leaves the tenants alone that it h
   writeFileSync(join(path, 'keys.txt'), '\uFEFFa\t8192\r\nremoved\r\n\r\ntwice\r\nnew\r\n');
   const words = 'tenant restore backups --keys-from keys.txt --only-existing --yes';
   const first = await flotilla(`${words} --json`);
-  const { undo, ...result } = JSON.parse(first.stdout);
+  const result = JSON.parse(first.stdout);
   expect([first.code, result]).toMatchObject([
     1,
     { restored: 1, failed: [{ key: 'twice', code: 'InvalidArgument' }], notInBackup: ['new'], backupAtMs: timeMs },
   ]);
   await shops().of('a').order('coffee');
+  await shops().of('twice').order('milk');
+  const second = await json(words, 1);
+  expect(second).toMatchObject({
+    restored: 0,
+    restoredBefore: 1,
+    backupAtMs: timeMs,
+    earlierUndoCommands: [result.undo.command],
+  });
+  expect(await items('a')).toEqual([['tea', 'coffee']]);
+
+  // The migration that has run on the restored rows of the first tenant is taken back, so that one is restored again.
   await deploy(FIRST);
-  expect(await json(words)).toMatchObject({ restored: 1, restoredBefore: 1, failed: [], backupAtMs: timeMs, undo });
-  expect(await items('a', 'twice', 'new', 'other')).toEqual([['tea', 'coffee'], ['tea', 'tea'], ['milk'], []]);
+  const third = await json(words);
+  expect(third).toMatchObject({
+    restored: 2,
+    restoredBefore: 0,
+    failed: [],
+    backupAtMs: timeMs,
+    earlierUndoCommands: [],
+  });
+  expect(await items('a', 'twice', 'new', 'other')).toEqual([['tea'], ['tea', 'tea'], ['milk'], []]);
+  await shops().of('new').order('more');
+  await json(`${third.undo.command.replace('flotilla ', '')} --yes`);
+  expect(await items('a', 'twice', 'new')).toEqual([['tea', 'coffee'], ['milk'], ['milk', 'more']]);
   expect((await flotilla('tenant show removed')).code).toBe(3);
 
   const { group } = await json('tenant show other');
-  await json(`tenant restore backups --at ${new Date(timeMs).toJSON()} --yes --group ${group}`);
-  expect(await items('other', 'new')).toEqual([['tea'], ['milk']]);
+  // All later points were taken before a restore, so none of them counts as the newest.
+  await json(`tenant restore backups --yes --group ${group}`);
+  expect(await items('other', 'new')).toEqual([['tea'], ['milk', 'more']]);
   for (const wrong of ['', ' a --all', ' nobody', ' --group 9'])
     expect((await flotilla(`tenant restore backups --yes${wrong}`)).code).toBe(2);
 });
@@ -158,5 +184,6 @@ test('a point and a backup file list their contents, and give a tenant as a plai
     for (const wrong of [`a --to ${backup}.sqlite`, 'b --to b.sqlite', 'b --to b.sqlite --database shop', 'a'])
       expect((await flotilla(`backup extract ${backup} ${wrong}`)).code).toBe(2);
   }
+  expect(await json('backup extract /dev/null', 2)).toMatchObject({ details: { argument: 'path' } });
   expect(readdirSync(path).filter((name) => name.startsWith('b.sqlite'))).toEqual([]);
 });

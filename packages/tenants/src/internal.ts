@@ -65,9 +65,11 @@ export {
   type TenantRecord,
 } from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant, type SourceFile } from './admin/admin-requests.js';
+export { historyOfTenant, READ_HISTORY, type RunMigration } from './admin/tenant-history.js';
 export { READ_ROWS, rowsOfTenant, type RowsQuestion, type TenantRows } from './admin/tenant-rows.js';
 export { restoreFromBackup } from './admin/restore-from-backup.js';
 export {
+  excerptOf,
   type GivenMigrations,
   givenMigrations,
   migrationLines,

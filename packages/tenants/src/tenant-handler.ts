@@ -42,6 +42,7 @@ import type { TenantAddress } from './leader/jobs.js';
 import { MemberTenants, type TenantOptions } from './member-tenants.js';
 import { NOT_AN_ADMIN_REQUEST } from './admin/admin-formats.js';
 import { removeRetiredTenant } from './admin/retired-tenants.js';
+import { READ_HISTORY } from './admin/tenant-history.js';
 import { READ_ROWS } from './admin/tenant-rows.js';
 import { checkProtectedKeys } from './protected-keys.js';
 import type { Replicas } from './replica/replicas.js';
@@ -275,7 +276,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
 }
 
 function asksForCopy({ question, calls }: Batch): boolean {
-  return question === 'tenant' && calls[0]?.name !== READ_ROWS;
+  return question === 'tenant' && ![READ_ROWS, READ_HISTORY].includes(calls[0]?.name ?? '');
 }
 
 /** @throws {FlotillaError} LimitExceeded */

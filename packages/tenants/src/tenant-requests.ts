@@ -96,7 +96,7 @@ export class TenantRequests {
         request.defer();
         return answerWith(this.#parts.walks.progress(address.group, first.name));
       case 'tenant':
-        return this.#readRows(request, address, first);
+        return this.#readAsItIs(request, address, first);
       case 'found':
         if (first.name === STATE_CALL.name) throw noStateInTenants();
         if (this.#member.replicas.require(address.group).directory.get(address.key) === undefined)
@@ -171,7 +171,7 @@ export class TenantRequests {
     onCopies.read(address, { ...readJobOf(request, call), caller, given: newer?.given, ...own }, kind);
   }
 
-  #readRows(request: QueryRequest, address: TenantAddress, call: Call): void {
+  #readAsItIs(request: QueryRequest, address: TenantAddress, call: Call): void {
     if (this.#member.replicas.require(address.group).directory.get(address.key) === undefined)
       throw invalidArgument('key', `${tenantName(address.key)} does not exist`);
     this.#parts.queues.read(address, { ...readJobOf(request, call), caller: undefined, needsNoSchema: true });

@@ -1,69 +1,88 @@
 // A repeated restore must not replace a tenant twice, since that would lose the writes since the first time. It must
 // also use the same point, although "10 minutes ago" has moved. The cluster keeps the journal for all computers.
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { FlotillaClient } from '@flotilla/client';
-import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { DIRECTORY_KEYSPACE, qualifiedKey } from '@flotilla/protocol/internal';
 import { publicKeyOf } from '@flotilla/tenants/internal';
 import type { Undo } from './undo-point.js';
 
 /** An unfinished restore is forgotten after a day, so that a later accident does not continue it (ms). */
-const JOURNAL_MS = 24 * 3_600_000;
+const UNFINISHED_MS = 86_400_000;
+/** For so long, the command that undoes a run finds its tenants (ms). */
+const MARK_MS = 7 * 86_400_000;
 const IN_DIRECTORY = { keyspace: DIRECTORY_KEYSPACE };
+
+/** One run of the command. Each has its own point to return to. */
+export interface RestoreRun {
+  readonly id: string;
+  readonly undo: Undo;
+}
 
 /** An unfinished restore, as JSON. */
 export interface UnfinishedRestore {
-  readonly id: string;
   /** The location and the choice of the point, as they were typed. */
   readonly request: string;
   /** What they stood for. */
   readonly cluster: string;
   readonly timeMs: number;
-  readonly undo: Undo;
+  readonly runs: readonly RestoreRun[];
+}
+
+/** The last restore of a tenant, as JSON. */
+export interface RestoreMark {
+  /** The id of the run. */
+  readonly run: string;
+  /** The ids of the migrations that have run on the restored rows. */
+  readonly migrations: readonly string[];
+}
+
+/** By qualified key, the marks of the tenants that one of these runs has replaced last. */
+export async function marksOfRuns(
+  client: FlotillaClient,
+  database: string,
+  runs: readonly string[],
+): Promise<Map<string, RestoreMark>> {
+  const [prefix, marks] = [marksPrefix(database), new Map<string, RestoreMark>()];
+  for await (const pair of runs.length === 0 ? [] : client.scan({ prefix }, IN_DIRECTORY)) {
+    const mark = pair.json<RestoreMark>();
+    if (runs.includes(mark.run)) marks.set(qualifiedKey(database, pair.keyText().slice(prefix.length)), mark);
+  }
+  return marks;
+}
+
+function marksPrefix(database: string): string {
+  return `restores/tenants/${database}/`;
 }
 
 /** Notes which tenants of one selection have been restored. */
 export class RestoreJournal {
   readonly #client: FlotillaClient;
+  readonly #database: string;
   readonly #key: string;
-  /** Begins the keys that hold, for each tenant, the id of the restore that has replaced it last. */
-  readonly #marks: string;
 
   /** @param selection Says which tenants are meant. Another selection has another journal */
   constructor(client: FlotillaClient, database: string, selection: unknown) {
     // A restored cluster has the journals of its predecessor, which are not its own.
-    const digest = createHash('sha256').update(JSON.stringify([client.clusterId, selection]));
+    const digest = createHash('sha256').update(JSON.stringify([client.clusterId, database, selection]));
     this.#client = client;
-    this.#key = `restores/${database}/run/${digest.digest('hex').slice(0, 32)}`;
-    this.#marks = `restores/${database}/tenant/`;
+    this.#database = database;
+    this.#key = `restores/unfinished/${digest.digest('hex').slice(0, 32)}`;
   }
 
   async unfinished(): Promise<UnfinishedRestore | undefined> {
     return (await this.#client.get(this.#key, IN_DIRECTORY))?.json<UnfinishedRestore>();
   }
 
-  /** Resolves to a function that tells whether that restore has replaced a tenant. */
-  async restoredBy({ id }: UnfinishedRestore): Promise<(key: string) => boolean> {
-    const marks = new Set<string>();
-    for await (const pair of this.#client.scan({ prefix: this.#marks }, IN_DIRECTORY))
-      if (pair.text() === id) marks.add(pair.keyText());
-    return (key) => marks.has(this.#markOf(key));
+  async begin(restore: UnfinishedRestore): Promise<void> {
+    await this.#client.put(this.#key, JSON.stringify(restore), { ...IN_DIRECTORY, ttlMs: UNFINISHED_MS });
   }
 
-  async begin(facts: Omit<UnfinishedRestore, 'id'>): Promise<UnfinishedRestore> {
-    const restore = { id: randomUUID(), ...facts };
-    await this.#client.put(this.#key, JSON.stringify(restore), { ...IN_DIRECTORY, ttlMs: JOURNAL_MS });
-    return restore;
-  }
-
-  async noteRestored({ id }: UnfinishedRestore, key: string): Promise<void> {
-    await this.#client.put(this.#markOf(key), id, { ...IN_DIRECTORY, ttlMs: JOURNAL_MS });
+  async noteRestored(key: string, mark: RestoreMark): Promise<void> {
+    const stored = marksPrefix(this.#database) + (publicKeyOf(key) ?? '');
+    await this.#client.put(stored, JSON.stringify(mark), { ...IN_DIRECTORY, ttlMs: MARK_MS });
   }
 
   async end(): Promise<void> {
     await this.#client.delete(this.#key, IN_DIRECTORY);
-  }
-
-  #markOf(key: string): string {
-    return this.#marks + (publicKeyOf(key) ?? '');
   }
 }

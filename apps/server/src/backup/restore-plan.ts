@@ -13,6 +13,7 @@ import {
   NO_KEY,
 } from '@flotilla/tenants/internal';
 import { groupOfTenant } from '../commands/tenant-options.js';
+import type { RestoreMark } from './restore-journal.js';
 import type { TenantSelection } from './tenant-selection.js';
 
 /** A backup whose tenants go into a cluster. */
@@ -35,13 +36,16 @@ export interface RestorePlan {
   readonly notInBackup: readonly string[];
   /** How many an earlier run of the same restore has replaced. */
   readonly restoredBefore: number;
+  /** Those that an earlier run has restored with a migration that the cluster no longer has. */
+  readonly again: readonly string[];
   readonly migrations: readonly PendingMigration[];
 }
 
+/** @param marks Those of the earlier runs of the same restore */
 export async function planRestore(
   source: RestoreSource,
   selection: TenantSelection,
-  { onlyExisting, isRestored }: { readonly onlyExisting: boolean; readonly isRestored: (key: string) => boolean },
+  { onlyExisting, marks }: { readonly onlyExisting: boolean; readonly marks: ReadonlyMap<string, RestoreMark> },
 ): Promise<RestorePlan> {
   const { client, database, contents, signal } = source;
   const existing = new Set<string>();
@@ -52,30 +56,48 @@ export async function planRestore(
   const selected = [...contents.tenants.keys()].filter(
     (key) => databaseOf(key) === database && selection.includes(key),
   );
+  const givenFor = await givenByTenant(source, selected);
+  // The team has taken a migration back since, so that one may have damaged the rows which an earlier run restored.
+  const isRestored = (key: string): boolean =>
+    marks.get(key)?.migrations.every((id) => givenFor(key).migrations.some((given) => given.id === id)) === true;
   const keys = selected.filter((key) => !isRestored(key) && (!onlyExisting || existing.has(key)));
   return {
     keys,
     created: new Set(keys.filter((key) => !existing.has(key))),
     notInBackup: [...(selection.listed ?? existing)].filter((key) => !contents.tenants.has(key)),
     restoredBefore: selected.filter(isRestored).length,
-    migrations: await migrationsFor(source, keys),
+    again: keys.filter((key) => marks.has(key)),
+    migrations: await migrationsFor(source, keys, givenFor),
   };
 }
 
-/**
- * Tenants that were last given the same migrations lack the same ones, so the smallest of them is read. A canary gives
- * some groups other migrations than the rest.
- */
-async function migrationsFor(source: RestoreSource, keys: readonly string[]): Promise<PendingMigration[]> {
-  const { client, backup, contents, historyInFile, signal } = source;
-  const givenByGroup = new Map<number, GivenMigrations>();
+/** A canary gives some groups other migrations than the rest. */
+async function givenByTenant(
+  { client, signal }: RestoreSource,
+  keys: readonly string[],
+): Promise<(key: string) => GivenMigrations> {
+  const byGroup = new Map<number, GivenMigrations>();
+  const byKey = new Map<string, GivenMigrations>();
+  for (const key of keys) {
+    const group = groupOfTenant(client, key);
+    const given = byGroup.get(group) ?? (await givenMigrations(callerPartsOf(client), key, { signal }));
+    byGroup.set(group, given);
+    byKey.set(key, given);
+  }
+  return (key) => byKey.get(key) as GivenMigrations;
+}
+
+/** Tenants that were last given the same migrations lack the same ones, so the smallest of them is read. */
+async function migrationsFor(
+  { backup, contents, historyInFile }: RestoreSource,
+  keys: readonly string[],
+  givenFor: (key: string) => GivenMigrations,
+): Promise<PendingMigration[]> {
   const samples = new Map<string, { readonly key: string; readonly pages: number }>();
   for (const key of keys) {
-    const [group, record] = [groupOfTenant(client, key), contents.tenants.get(key)];
-    const given = givenByGroup.get(group) ?? (await givenMigrations(callerPartsOf(client), key, { signal }));
-    givenByGroup.set(group, given);
-    if (record === undefined || record.schema === given.schema) continue;
-    const pair = `${record.schema} ${given.schema}`;
+    const [{ schema }, record] = [givenFor(key), contents.tenants.get(key)];
+    if (record === undefined || record.schema === schema) continue;
+    const pair = `${record.schema} ${schema}`;
     if (record.pages < (samples.get(pair)?.pages ?? Infinity)) samples.set(pair, { key, pages: record.pages });
   }
   const pending = new Map<string, PendingMigration>();
@@ -83,8 +105,8 @@ async function migrationsFor(source: RestoreSource, keys: readonly string[]): Pr
   for await (const [key, extracted] of backup.files(contents, sampled, tmpdir())) {
     if (extracted instanceof Error) continue;
     await using file = extracted;
-    const given = givenByGroup.get(groupOfTenant(client, key)) as GivenMigrations;
-    for (const each of migrationsLackedBy(file, given, historyInFile)) pending.set(`${each.id} ${each.label}`, each);
+    for (const each of migrationsLackedBy(file, givenFor(key), historyInFile))
+      pending.set(`${each.id} ${each.label}`, each);
   }
   return [...pending.values()];
 }

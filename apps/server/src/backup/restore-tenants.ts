@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
+import type { PendingMigration } from '@flotilla/machine';
 import {
   type CopiedIn,
   type ExtractedFile,
@@ -17,9 +18,12 @@ const AT_ONCE = 4;
 /** After so many failures in a row, the cause is not the single tenant. */
 const FAILURES_IN_A_ROW_MAX = 20;
 
+/** `migrations` are those that have run on its rows. */
+type Restored = CopiedIn & { readonly migrations: readonly PendingMigration[] };
+
 export interface RestoreListener {
   /** If it rejects, the restore stops. */
-  restored(key: string, copied: CopiedIn): Promise<void>;
+  restored(key: string, copied: Restored): Promise<void>;
   failed(key: string, error: FlotillaError): void;
 }
 
@@ -33,7 +37,7 @@ export async function restoreTenants(
   const running = new Set<Promise<void>>();
   let [failuresInARow, stop] = [0, undefined as FlotillaError | undefined];
   const restore = async (key: string, file: ExtractedFile): Promise<void> => {
-    let copied: CopiedIn;
+    let copied: Restored;
     try {
       copied = await restoreOne(source, plan, key, file);
     } catch (thrown) {
@@ -72,7 +76,7 @@ async function restoreOne(
   { migrations }: RestorePlan,
   key: string,
   extracted: ExtractedFile,
-): Promise<CopiedIn> {
+): Promise<Restored> {
   await using file = extracted;
   const parts = callerPartsOf(client);
   const pending = migrationsLackedBy(file, await givenMigrations(parts, key, { signal }), historyInFile);
@@ -82,5 +86,6 @@ async function restoreOne(
     throw invalidArgument('key', reason);
   }
   // Without the signal, an interruption lets this tenant finish, so the journal knows whether it was replaced.
-  return await restoreExtracted(parts, key, { file, backupName: backup.name, isTrialCopy: false }, {});
+  const copied = await restoreExtracted(parts, key, { file, backupName: backup.name, isTrialCopy: false }, {});
+  return { ...copied, migrations: pending };
 }

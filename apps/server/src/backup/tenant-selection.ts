@@ -1,5 +1,4 @@
 // Which tenants a restore is for.
-import { resolve } from 'node:path';
 import type { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
@@ -7,12 +6,14 @@ import { openError } from '@flotilla/node/internal';
 import { readTextFile } from '@flotilla/storage-node/internal';
 import { checkTenantKey } from '@flotilla/tenants/internal';
 import { checkGroups, groupOfTenant } from '../commands/tenant-options.js';
-import { keyWords } from './undo-point.js';
+import { NotFound } from '../errors/exit-code.js';
+import { marksOfRuns } from './restore-journal.js';
 
 export interface SelectionOptions {
   readonly keysFrom?: string;
   readonly group?: readonly number[];
   readonly all?: boolean;
+  readonly restoredBy?: string;
 }
 
 export interface TenantSelection {
@@ -22,8 +23,6 @@ export interface TenantSelection {
   readonly includes: (key: string) => boolean;
   /** The same for each spelling of one selection. */
   readonly identity: unknown;
-  /** The last words of a command that selects them again. */
-  readonly words: readonly string[];
 }
 
 /** @throws {FlotillaError} InvalidArgument unless exactly one kind of selection is given */
@@ -31,24 +30,30 @@ export async function selectionOf(
   client: FlotillaClient,
   database: string,
   keys: readonly string[],
-  { keysFrom, group: groups, all }: SelectionOptions,
+  { keysFrom, group: groups, all, restoredBy }: SelectionOptions,
 ): Promise<TenantSelection> {
-  if ([keys.length > 0, keysFrom !== undefined, groups !== undefined, all === true].filter(Boolean).length !== 1)
+  if ([keys[0], keysFrom, groups, all, restoredBy].filter((each) => each !== undefined).length !== 1)
     throw invalidArgument('key', 'choose the tenants in one way: by their keys, --keys-from, --group or --all');
-  if (all === true) return { listed: undefined, includes: () => true, identity: 'all', words: ['--all'] };
+  if (all === true) return { listed: undefined, includes: () => true, identity: 'all' };
+  if (restoredBy !== undefined) {
+    const marks = await marksOfRuns(client, database, [restoredBy]);
+    if (marks.size === 0)
+      throw new NotFound(
+        'that run has replaced no tenant, or later ones have replaced them again, or it is older than 7 days',
+      );
+    return { listed: new Set(marks.keys()), includes: (key) => marks.has(key), identity: { restoredBy } };
+  }
   if (groups !== undefined) {
     checkGroups(client, groups);
     return {
       listed: undefined,
       includes: (key) => groups.includes(groupOfTenant(client, key)),
       identity: [...new Set(groups)].toSorted((one, other) => one - other),
-      words: groups.flatMap((group) => ['--group', String(group)]),
     };
   }
   const given = keysFrom === undefined ? keys : await keysIn(keysFrom);
   const listed = new Set(given.map((key) => checkTenantKey(key, database)));
-  const words = keysFrom === undefined ? keyWords(keys) : ['--keys-from', resolve(keysFrom)];
-  return { listed, includes: (key) => listed.has(key), identity: [...listed].toSorted(), words };
+  return { listed, includes: (key) => listed.has(key), identity: [...listed].toSorted() };
 }
 
 /** A line of `tenant list` begins with the key and a tab. The tenant without a key has nothing before the tab. */

@@ -1,14 +1,20 @@
 import { execFileSync } from 'node:child_process';
 import { FlotillaError } from '@flotilla/errors';
-import { afterEach, expect, test, vi } from 'vitest';
+import { LocalCluster } from '@flotilla/testing';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { keyWords, prepareUndo, undoCommand } from './undo-point.js';
 
 const POINT = { to: '/my backups', cluster: 'c1', time: '2027-01-03T14:04:00.123Z', timeMs: 1, isComplete: true };
 const OPTIONS = { timeoutMs: 1_000, point: true };
 const { signal } = new AbortController();
 
+const cluster = await LocalCluster.start({ nodes: 1 });
+afterAll(() => cluster.stop());
+
 function clientWith(backups: object | undefined, backupNow: () => Promise<unknown>) {
-  return { admin: { statuses: async () => [{ reachable: true, report: { backups } }], backupNow } } as never;
+  vi.spyOn(cluster.client.admin, 'statuses').mockResolvedValue([{ reachable: true, report: { backups } }] as never);
+  vi.spyOn(cluster.client.admin, 'backupNow').mockImplementation(backupNow as never);
+  return cluster.client;
 }
 
 afterEach(() => {

@@ -1,8 +1,9 @@
 // A restore loses the writes since its backup. So commands take a point first, to which the operator can return.
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { reasonOf } from '@flotilla/errors/internal';
+import { aborted, reasonOf } from '@flotilla/errors/internal';
 import { reportsOf } from '@flotilla/node/internal/health';
+import { takeUndoPoint } from '@flotilla/node/internal/server';
 import type { Command } from 'commander';
 import type { ConnectionOptions } from '../cli/command-options.js';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
@@ -41,20 +42,22 @@ export function withUndoOption(command: Command): Command {
  * undefined if the operator does not agree.
  */
 export async function prepareUndo(
-  { admin }: FlotillaClient,
+  client: FlotillaClient,
   options: UndoOptions,
   signal: AbortSignal,
 ): Promise<Undo | undefined> {
   if (!options.point) return { point: undefined };
-  if (reportsOf(await admin.statuses()).every((report) => report['backups'] === undefined)) return { point: undefined };
+  if (reportsOf(await client.admin.statuses()).every((report) => report['backups'] === undefined))
+    return { point: undefined };
   const notice = setTimeout(() => {
     if (options.json !== true) errorLine('flotilla: waiting for a point to return to; --no-point goes on without one');
   }, SHORT_WAIT_MS);
   let failure: string;
   try {
-    return { point: await admin.backupNow({ signal }) };
+    return { point: await takeUndoPoint(client, signal) };
   } catch (error) {
-    if (!isFlotillaError(error) || signal.aborted) throw error;
+    if (signal.aborted) throw aborted('nothing was restored', { outcome: 'definite' });
+    if (!isFlotillaError(error)) throw error;
     failure = reasonOf(error);
   } finally {
     clearTimeout(notice);

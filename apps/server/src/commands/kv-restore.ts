@@ -82,7 +82,10 @@ async function restore(location: string, options: RestoreOptions): Promise<void>
       ],
     );
     if (counts.conflicts === 0) return;
-    warn(`${keysText(counts.conflicts)} changed meanwhile, and stayed so. Repeat the command to restore those too`);
+    const at = typeof source === 'string' ? '' : ` with --at ${new Date(source.facts.timeMs).toJSON()}`;
+    warn(
+      `${keysText(counts.conflicts)} changed meanwhile, and stayed so. Repeat the command${at} to restore those too`,
+    );
     process.exitCode = ExitCode.refused;
   });
 }

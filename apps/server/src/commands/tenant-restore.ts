@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { FlotillaClient } from '@flotilla/client';
 import { aborted } from '@flotilla/errors/internal';
@@ -16,7 +17,7 @@ import {
 } from '../backup/backup-point.js';
 import { loadHistoryReader } from '../backup/history-reader.js';
 import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js';
-import { RestoreJournal, type UnfinishedRestore } from '../backup/restore-journal.js';
+import { marksOfRuns, RestoreJournal, type RestoreRun, type UnfinishedRestore } from '../backup/restore-journal.js';
 import { planRestore, type RestorePlan, type RestoreSource } from '../backup/restore-plan.js';
 import { restoreTenants } from '../backup/restore-tenants.js';
 import { selectionOf, type SelectionOptions } from '../backup/tenant-selection.js';
@@ -60,6 +61,7 @@ export function tenantRestoreCommand(): Command {
       .option('--keys-from <file>', 'a file with one key in each line, such as the output of tenant list')
       .option('--group <id...>', 'the tenants of these groups, such as those of a canary', listOf(wholeNumber(1)))
       .option('--all', 'all tenants of the database')
+      .option('--restored-by <id>', 'the tenants that one run of this command has replaced, to undo it')
       .option('--only-existing', 'do not bring back tenants that were removed since the backup')
       .option('--restart', 'begin anew, instead of continuing the same restore after an interruption')
       .option('--yes', 'do it; without it, show the plan and ask'),
@@ -85,8 +87,13 @@ async function restore(
   const { clusterId: cluster, time: timeMs } = contents.head;
   const continued = last?.cluster === cluster && last.timeMs === timeMs ? last : undefined;
   const source = { client, database, backup, contents, signal, historyInFile: await loadHistoryReader() };
-  const isRestored = continued === undefined ? (): boolean => false : await journal.restoredBy(continued);
-  const plan = await planRestore(source, selection, { onlyExisting: options.onlyExisting === true, isRestored });
+  const earlierRuns = continued?.runs ?? [];
+  const marks = await marksOfRuns(
+    client,
+    database,
+    earlierRuns.map(({ id }) => id),
+  );
+  const plan = await planRestore(source, selection, { onlyExisting: options.onlyExisting === true, marks });
   if (keys.length > 0 && plan.notInBackup[0] !== undefined) throw notInBackup(backup.name, plan.notInBackup[0]);
   if (plan.keys.length + plan.restoredBefore === 0)
     throw new NotFound(`${backup.name} has none of these tenants; see flotilla backup extract`);
@@ -96,25 +103,39 @@ async function restore(
   warnOfMigrations(plan.migrations);
   const question = `Restore ${tenantsText(plan.keys.length)} of ${database}${byPointText(from) || ` as of ${timeText(timeMs)}`}?`;
   if (!(await confirmed(question, options))) return;
-  const undo = continued?.undo ?? (await prepareUndo(client, options, signal));
+  // The tenants that are left have been written since the point of an earlier run.
+  const undo = plan.keys.length === 0 ? { point: undefined } : await prepareUndo(client, options, signal);
   if (undo === undefined) return;
-  const command = undoCommand(undo, options, (to) => [
-    'tenant',
-    'restore',
-    to,
-    '--database',
-    database,
-    ...selection.words,
-  ]);
-  const running = continued ?? (await journal.begin({ request, cluster, timeMs, undo }));
+  const run = { id: randomBytes(6).toString('hex'), undo };
+  const commandOf = (each: RestoreRun): string | undefined =>
+    undoCommand(each.undo, options, (to) => [
+      'tenant',
+      'restore',
+      to,
+      '--database',
+      database,
+      '--restored-by',
+      each.id,
+    ]);
+  const again = new Set(plan.again);
+  const earlierCommands = earlierRuns
+    .filter(({ id }) => [...marks].some(([key, mark]) => mark.run === id && !again.has(key)))
+    .flatMap((each) => commandOf(each) ?? []);
+  await journal.begin({ request, cluster, timeMs, runs: [...earlierRuns, run] });
   const outcome: Outcome = { restored: 0, failed: [], warnings: [] };
+  const linesToUndo = (): string[] => [
+    ...undoLines(outcome.restored === 0 ? undefined : commandOf(run)),
+    ...earlierCommands.map((command) => `To undo an earlier run of it: ${command}`),
+  ];
   try {
-    await carryOut(source, plan, outcome, options, (key) => journal.noteRestored(running, key));
+    await carryOut(source, plan, outcome, options, (key, migrations) =>
+      journal.noteRestored(key, { run: run.id, migrations }),
+    );
     if (outcome.restored === plan.keys.length) await journal.end();
     else if (signal.aborted) throw aborted('the restore was interrupted', { outcome: 'definite' });
   } catch (error) {
     say(`flotilla: ${progressText(plan, outcome)}. Run the same command again to go on`);
-    for (const text of undoLines(command)) say(text);
+    for (const text of linesToUndo()) say(text);
     throw error;
   }
   const { restoredBefore, migrations } = plan;
@@ -129,14 +150,15 @@ async function restore(
       notInBackup: notInTheBackup,
       migrations,
       ...pointJson(from),
-      ...undoJson(undo, command),
+      ...undoJson(undo, commandOf(run)),
+      earlierUndoCommands: earlierCommands,
     },
     [
       ...pointLines(from),
       `${progressText(plan, outcome)}, as of ${timeText(timeMs)}`,
-      ...(outcome.failed.length === 0 ? [] : ['Run the same command again to try the others once more']),
-      ...migratedLines(migrations),
-      ...undoLines(command),
+      ...(outcome.failed.length === 0 ? [] : ['Once the cause is mended, the same command restores the others']),
+      ...migratedLines(outcome.restored === 0 ? [] : migrations),
+      ...linesToUndo(),
     ],
   );
 }
@@ -159,7 +181,7 @@ async function carryOut(
   plan: RestorePlan,
   outcome: Outcome,
   { json }: RestoreOptions,
-  noteRestored: (key: string) => Promise<void>,
+  noteRestored: (key: string, migrations: readonly string[]) => Promise<void>,
 ): Promise<void> {
   using counter = progressCounter(json !== true);
   const tell = (text: string): void => {
@@ -167,14 +189,17 @@ async function carryOut(
     if (json !== true) warn(text);
   };
   await restoreTenants(source, plan, {
-    async restored(key, { warning }) {
+    async restored(key, { warning, migrations }) {
       outcome.restored++;
       if (warning !== undefined) {
         outcome.warnings.push(warning);
         tell(warning);
       }
       counter.show(progressText(plan, outcome));
-      await noteRestored(key);
+      await noteRestored(
+        key,
+        migrations.map(({ id }) => id),
+      );
     },
     failed(key, error) {
       outcome.failed.push({ key: publicKeyOf(key), code: error.code, message: error.message });
@@ -191,7 +216,7 @@ function progressText({ keys, restoredBefore }: RestorePlan, { restored }: Outco
 }
 
 function planLines(
-  { keys, created, notInBackup: absent, restoredBefore }: RestorePlan,
+  { keys, created, again, notInBackup: absent, restoredBefore }: RestorePlan,
   continued: UnfinishedRestore | undefined,
 ): string[] {
   const lines = [`${tenantsText(keys.length)} will be as in the backup, without any later change: ${namesOf(keys)}`];
@@ -199,6 +224,8 @@ function planLines(
     const before = `it has restored ${tenantsText(restoredBefore)}, which stay as they are now`;
     lines.unshift(`continuing the restore to ${timeText(continued.timeMs)}: ${before}. --restart begins anew`);
   }
+  if (again.length > 0)
+    lines.push(`restored once more, since a migration ran on them that the cluster no longer has: ${namesOf(again)}`);
   if (created.size > 0)
     lines.push(
       `the cluster no longer has ${created.size} of them; --only-existing leaves these out: ${namesOf([...created])}`,

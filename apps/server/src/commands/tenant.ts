@@ -14,6 +14,7 @@ import {
 import {
   checkTenantKey,
   factsOfTenant,
+  historyOfTenant,
   type TenantFacts,
   tenantName,
   tenantPage,
@@ -30,6 +31,7 @@ import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { type TenantFigure, tenantFigures } from '../top/tenant-figures.js';
 import { migrateAll } from './migrate-all.js';
 import { copyFromCommand } from './tenant-copy-from.js';
+import { havingRun, migrationId } from './tenant-histories.js';
 import {
   checkDatabase,
   checkGroups,
@@ -46,6 +48,7 @@ const PAGE_TENANTS = 256;
 interface ListOptions extends TenantOptions {
   readonly prefix?: string;
   readonly group?: readonly number[];
+  readonly ran?: string;
   readonly limit?: number;
 }
 
@@ -79,17 +82,26 @@ function listCommand(): Command {
   return subcommand('list', 'print the key, the size in bytes, the migrations and the last change of each tenant')
     .option('--prefix <text>', 'only the keys that begin like this')
     .option('--group <id...>', 'only the tenants of these groups, such as those of a canary', listOf(wholeNumber(1)))
+    .option(
+      '--ran <id>',
+      'only the tenants that have run the migration with this id; it opens each tenant',
+      migrationId,
+    )
     .option('--limit <n>', 'at most this many', wholeNumber(1))
     .action((options: ListOptions) =>
       withTenants(options, async (client, database) => {
-        const { prefix = '', group: groups } = options;
+        const { prefix = '', group: groups, ran } = options;
         checkGroups(client, groups ?? []);
         const isWanted = ({ key }: TenantFacts): boolean =>
           groups?.includes(groupOfTenant(client, checkTenantKey(key ?? undefined, database))) ?? true;
         for (let [left, cursor] = [options.limit ?? Infinity, undefined as string | undefined]; left > 0;) {
-          const limit = groups === undefined ? Math.min(left, PAGE_TENANTS) : PAGE_TENANTS;
+          const limit = (groups ?? ran) === undefined ? Math.min(left, PAGE_TENANTS) : PAGE_TENANTS;
           const page = await tenantPage(client, database, { prefix, limit, cursor });
-          const wanted = page.tenants.filter(isWanted).slice(0, left);
+          const inGroups = page.tenants.filter(isWanted);
+          const wanted = (ran === undefined ? inGroups : await havingRun(client, database, inGroups, ran)).slice(
+            0,
+            left,
+          );
           for (const facts of wanted) {
             const { key, bytes, migrations, changedAtMs } = facts;
             if (options.json === true) json(facts);
@@ -141,7 +153,8 @@ function topRow({ database, key, bytes, callsPerSecond, runMsPerSecond, group, l
 function showCommand(): Command {
   return subcommand('show', 'print the size and the migrations of a tenant, and the members that have it')
     .argument('[key]', KEY_HELP)
-    .action((given: string | undefined, options: TenantOptions) =>
+    .option('--migrations', 'also print the id, the file and the beginning of each migration that it has run')
+    .action((given: string | undefined, options: TenantOptions & { readonly migrations?: boolean }) =>
       withTenants(options, async (client, database) => {
         const key = checkTenantKey(given, database);
         const facts = await existing(client, key);
@@ -150,9 +163,11 @@ function showCommand(): Command {
         const { leader = null, replicas = [] } = groupsOf(answers).find((each) => each.group === group) ?? {};
         const [nodes, names] = [replicas.map(({ node }) => node), nodeNames(answers)];
         const members = nodes.map((node) => `${idAndName(node, names)}${node === leader ? ' (leader)' : ''}`);
-        printResult(options, { ...facts, group, leader, nodes }, [
+        const history = options.migrations === true ? await historyOfTenant(callerPartsOf(client), key, {}) : undefined;
+        printResult(options, { ...facts, group, leader, nodes, history }, [
           `${byteSize(facts.bytes)}, ${facts.migrations} migrations, changed at ${new Date(facts.changedAtMs).toJSON()}`,
           `in group ${group}, on ${members.join(', ')}`,
+          ...(history ?? []).map(({ id, name, sql }) => [id, printable(name), sql].join('\t')),
         ]);
       }),
     );

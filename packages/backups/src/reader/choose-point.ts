@@ -12,6 +12,14 @@ export interface PointOptions extends ListOptions {
   readonly atMs?: number | undefined;
   /** That of the running cluster. If it has points in the store, those of a stranger are taken only with `cluster`. */
   readonly own?: OwnFolder | undefined;
+  /** The points in these spans are taken only if their cluster has no other. */
+  readonly skipped?: readonly TimeSpan[];
+}
+
+/** The points after one time, up to another, in ms since 1970. Without an end, only the first of them. */
+export interface TimeSpan {
+  readonly afterMs: number;
+  readonly untilMs?: number;
 }
 
 /** The points of one cluster, oldest first. Never empty. */
@@ -29,7 +37,7 @@ export function choosePoints(store: string, clusters: readonly Points[], options
   if (clusters.length === 0)
     throw invalidArgument('from', `${store} has no backups. Is it the place that the option backups names?`);
   const found = clusters
-    .map((all) => ({ all, fitting: upTo(all, options) }))
+    .map((all) => ({ all, fitting: withoutSkipped(upTo(all, options), options) }))
     .filter(({ fitting }) => fitting.length > 0);
   if (found.length === 0) {
     const oldestMs = Math.min(...clusters.map((points) => first(points).timeMs));
@@ -57,6 +65,18 @@ export function choosePoints(store: string, clusters: readonly Points[], options
     'cluster',
     `${store} ${problem}. Choose a cluster with --cluster, or the option cluster: ${choices.join(', ')}`,
   );
+}
+
+function withoutSkipped(points: Points, { skipped = [], own }: PointOptions): Points {
+  if (points[0]?.cluster !== own?.folder) return points;
+  const isSkipped = ({ index: { timeMs } }: FoundPoint, at: number): boolean =>
+    skipped.some(
+      ({ afterMs, untilMs }) =>
+        timeMs > afterMs &&
+        (untilMs === undefined ? (points[at - 1]?.index.timeMs ?? 0) <= afterMs : timeMs <= untilMs),
+    );
+  const newest = points.findLastIndex((point, at) => !isSkipped(point, at));
+  return newest < 0 ? points : points.slice(0, newest + 1);
 }
 
 function upTo(points: Points, { atMs = Infinity, nowMs }: PointOptions): Points {

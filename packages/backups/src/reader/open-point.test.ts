@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CLUSTER, memoryPlace, signal } from '../../test/memory-place.js';
+import type { TimeSpan } from './choose-point.js';
 import { listPoints } from './list-points.js';
 import { openPoint } from './open-point.js';
 
@@ -24,6 +25,16 @@ test('a point from a clock that was set back is taken only for its listed time, 
   const { timeAt, place } = await placeWith([100, 300, 150, 160]);
   expect((await listPoints(place, NOW)).map(({ timeMs }) => timeMs)).toEqual([100, 300, 301, 302]);
   expect(await Promise.all([200, 300, 500, 301, NOW.nowMs].map(timeAt))).toEqual([100, 300, 300, 301, 302]);
+});
+
+test('skipped points of the own cluster are not the newest, unless it has no other', async () => {
+  const { place } = await placeWith([100, 200, 300]);
+  const newest = async (...skipped: TimeSpan[]) =>
+    (await openPoint(place, { ...NOW, own: { folder: CLUSTER, runs: [], series: [] } as never, skipped })).timeMs;
+  expect(await newest({ afterMs: 299, untilMs: 300 })).toBe(200);
+  expect(await newest({ afterMs: 100 }, { afterMs: 299, untilMs: 300 })).toBe(100);
+  expect(await newest({ afterMs: 100 })).toBe(300);
+  expect(await newest({ afterMs: 0, untilMs: 300 })).toBe(300);
 });
 
 test('a point from the future does not hide the later points', async () => {

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { shutdown, unauthorized } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { followStore } from './follow-store.js';
 
 /** A store whose every attempt fails. */
@@ -36,4 +36,15 @@ test.each(['unsubscribes', 'closes its client'])('a failing store stops asking w
   await world.advance(600_000);
   expect(count).toBeGreaterThan(1);
   expect(attempts).toHaveLength(count);
+});
+
+test('the pauses of a failing store leave no listener on its client', async () => {
+  const { world, closing, unsubscribe } = failingStore(new Error('a typo'));
+  const [added, removed] = [
+    vi.spyOn(closing.signal, 'addEventListener'),
+    vi.spyOn(closing.signal, 'removeEventListener'),
+  ];
+  await world.advance(600_000);
+  expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(1);
+  unsubscribe();
 });

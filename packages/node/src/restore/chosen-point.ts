@@ -17,6 +17,7 @@ import { parseTime } from '../backups/typed-time.js';
 import { isNotCapable } from '../deno/deno.js';
 import type { PathHost } from '../files/parse-path.js';
 import { openError } from './file-errors.js';
+import { undoPointSpans } from './undo-points.js';
 
 /** A point of automatic backups whose index has been read. */
 export interface ChosenPoint {
@@ -89,7 +90,8 @@ export async function choosePoint(
   if (cluster !== undefined) check('cluster', cluster, CLUSTER);
   const place = withBucketOptions(backupPlaceOf(location, { credentials, encryptionKey }, ownPlace), { onRetry });
   const own = client && (await readRecord(client, signal));
-  const point = await openPoint(place, { atMs: time?.ms, cluster, own, nowMs, signal });
+  const skipped = client && time === undefined ? await undoPointSpans(client, signal) : [];
+  const point = await openPoint(place, { atMs: time?.ms, cluster, own, skipped, nowMs, signal });
   const { timeMs, isComplete, lastCompleteMs } = point;
   // The clock of the writer may be ahead of this one.
   const isAtInFuture = time !== undefined && time.ms > nowMs && time.ms !== timeMs;

@@ -10,6 +10,7 @@ import {
   PAGE_BYTES,
   publicKeyOf,
   PURGE_FULL_TEXT,
+  READ_HISTORY,
   READ_ROWS,
   type RunSpec,
   type SizeLimit,
@@ -24,6 +25,7 @@ import { boundedRows } from './bounded-rows.js';
 import { CallLimits } from './call-limits.js';
 import { hasFullText, purgeFullText } from './full-text-purge.js';
 import { aboveLimit, pagesNearLimit } from './size-limit.js';
+import { readHistory } from './read-history.js';
 import { readRows } from './table-rows.js';
 import { TenantWrites } from './tenant-writes.js';
 
@@ -31,6 +33,7 @@ import { TenantWrites } from './tenant-writes.js';
 const OWN_FUNCTIONS: SqlFunctions = {
   [HAS_FULL_TEXT.name]: hasFullText,
   [PURGE_FULL_TEXT.name]: purgeFullText,
+  [READ_HISTORY]: readHistory,
   [READ_ROWS]: readRows,
 };
 

@@ -27,7 +27,8 @@ export function givenMigrationsOf({ schema, migrations }: MigrationList, reverte
   return { schema, reverted, migrations: migrations.map(({ text, ...rest }) => ({ ...rest, sql: excerptOf(text) })) };
 }
 
-function excerptOf(text: string): string {
+/** The beginning of a migration's SQL, in one line. */
+export function excerptOf(text: string): string {
   const sql = text
     .replaceAll(/^[ \t]*--.*$/gm, '')
     .replaceAll(/\s+/g, ' ')

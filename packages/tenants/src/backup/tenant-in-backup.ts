@@ -126,7 +126,6 @@ async function* foundTenants(
     open = undefined;
     if (block.kind !== 'begin' || !wanted.has(block.key)) continue;
     open = { key: block.key, target: await targetFor(block.key), checksums: new PageChecksums() };
-    await open.target.resize(0);
   }
 }
 

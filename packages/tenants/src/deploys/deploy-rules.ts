@@ -105,7 +105,7 @@ function checkBesideReverted(migration: MigrationScript, reverted: readonly Migr
       const reason =
         `repeats a change (${change}) of the migration ${nameOf(ran)}, which was taken back, and would fail for the tenants that have run it. ` +
         `If yours corrects that one, and gives the same schema, give it the line "-- flotilla: edited from ${ran.id}". It then runs only where that one has not, as on restored tenants. ` +
-        `If yours copes with both kinds of tenants, give it the line "-- flotilla: reverted ${ran.id}". Or put that one back as it was, and add the rest after it. ${UNLESS_IT_DAMAGES}`;
+        `If yours copes with both kinds of tenants, give it the line "-- flotilla: reverted ${ran.id}". Or, ${UNLESS_IT_DAMAGES}, put that one back as it was, and add the rest after it`;
       throw conflictOf(migration, reason);
     }
     // The mark has found no earlier text, so the migration would also run where that one has.

@@ -97,19 +97,17 @@ export function includesAll(migrations: readonly MigrationIdentity[], others: re
   return compareHistory(migrations, others).pending.every((at) => declared.has((others[at] as MigrationIdentity).id));
 }
 
-/** Follows each advice to put a migration back. */
-export const UNLESS_IT_DAMAGES =
-  'But never put back a migration that has damaged rows: it would run on each restored tenant, and on all that still lack it';
+/** Stands before each advice to put a migration back, since a long message loses its end between members. */
+export const UNLESS_IT_DAMAGES = 'unless it damages rows, also restored ones';
 
 /** What to tell a developer about a conflict. It follows the label of the migration. */
 export function conflictText({ id, name, schemaChanges, tables }: MigrationIdentity): string {
   const [change = tables[0] && `a change of ${tables[0]}`] = schemaChanges;
   const ran = `the migration ${name || id}${change === undefined ? '' : ` (${change})`}`;
   return (
-    `has not run, but ${ran} has, which this release lacks or has edited. If yours is an edit that gives the same ` +
-    `schema, and must not run where the other has, give it the line "-- flotilla: edited from ${id}". If it is a new one ` +
-    `that must run everywhere, give it the line "-- flotilla: reverted ${id}". Or put the other one back as it was, and ` +
-    `add yours after it. ${UNLESS_IT_DAMAGES}`
+    `has not run, but ${ran} has, which this release lacks or has edited. If yours is an edit with the same schema, ` +
+    `give it the line "-- flotilla: edited from ${id}". If it is new, and must run everywhere, give it the line ` +
+    `"-- flotilla: reverted ${id}". Or, ${UNLESS_IT_DAMAGES}, put the other back as it was, and add yours after it`
   );
 }
 

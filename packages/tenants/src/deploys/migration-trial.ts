@@ -141,9 +141,10 @@ export async function tryMigrations(trial: Trial, tenants: readonly ListedTenant
 function twoSchemas(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
   const reason =
     `old tenants would end with another schema than new ones: ${cause.details.reason}. A migration does not run again ` +
-    'where its earlier text has run, and going back undoes none. Put each migration that has run back as it was, and ' +
-    `make your change in a new one after them. ${UNLESS_IT_DAMAGES}. Go back instead, and restore the tenants that ran it. ` +
-    'If tenants differ already, add a migration that rebuilds what differs. ' +
+    `where its earlier text has run, and going back undoes none. So, ${UNLESS_IT_DAMAGES}, put each migration that has ` +
+    'run back as it was, and make your change in a new one after them. If it does damage, restore the tenants that ran ' +
+    'it. A tenant that no backup has can be copied out with flotilla tenant copy-to, mended with sqlite3, and copied ' +
+    'in again. If tenants differ only in constraints or indexes, add a migration that rebuilds those. ' +
     ADVICE_FOR_DEVELOPERS;
   return invalidConfig('migrations', reason, { cause });
 }

@@ -1,5 +1,5 @@
 // One of three members, on Node or Deno. Usage: server.ts NUMBER [BASE_PORT]
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage } from 'node:http';
 import process from 'node:process';
 import { replicate } from 'flotilla';
@@ -27,6 +27,8 @@ const member = await replicate({
   allowedOrigins: ['http://127.0.0.1:*', 'http://localhost:*'],
   backups: { to: 'data/backups', everyMs: 10_000, keepDays: 1 },
 });
+// The folder has secrets. The rule is written here, since npm leaves a .gitignore out of a package.
+await writeFile('data/.gitignore', '*\n');
 
 /** Stands for your login: here, people are who they say they are, and may enter any room. */
 async function identify({ url = '' }: IncomingMessage): Promise<Visitor | undefined> {

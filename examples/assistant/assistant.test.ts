@@ -18,11 +18,23 @@ import {
 import { defineDatabase } from 'flotilla/sqlite';
 import { LocalCluster } from 'flotilla/testing';
 import { chromium, type Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import * as chat from './chat.ts';
 import { mockFetch } from './mock-model.ts';
 
 const PAGE_TOOL = `readPage: tool({ inputSchema: z.object({}), execute: () => '<b>\\0'.padEnd(300_000, 'x') }),`;
+const OTHER_TOOLS = `
+  progress: tool({ inputSchema: z.object({}), async *execute() { yield 'loading'; yield 'sunny'; } }),
+  year: tool({
+    inputSchema: z.object({ day: z.string().transform((day) => new Date(day)) }),
+    execute: ({ day }) => day.getUTCFullYear(),
+  }),
+  person: tool({
+    inputSchema: z.object({}),
+    execute: () => ({ name: 'Ada', secret: 'hidden' }),
+    toModelOutput: ({ output }) => ({ type: 'text', value: output.name }),
+  }),
+  zeros: tool({ inputSchema: z.object({}), execute: () => '\\0'.repeat(800_000) }),`;
 const PATIENCE = { timeout: 90_000 };
 
 const folder = await temporaryFolder();
@@ -41,7 +53,7 @@ beforeAll(async () => {
   for (const name of ['flotilla', '@types'])
     await symlink(`${repository}node_modules/${name}`, `${folder.path}/node_modules/${name}`);
   const tools = await readFile(`${cwd}/tools.ts`, 'utf8');
-  await writeFile(`${cwd}/tools.ts`, tools.replace('clock:', `${PAGE_TOOL} clock:`));
+  await writeFile(`${cwd}/tools.ts`, tools.replace('clock:', `${PAGE_TOOL} ${OTHER_TOOLS} clock:`));
   await run('npm', 'ci --prefer-offline --no-audit --no-fund');
   await run('npm', 'run build');
 });
@@ -52,9 +64,27 @@ test('the files that need its packages pass the type checker', async () => {
   await expect(check).resolves.toBeUndefined();
 });
 
+test('a member does not start with a tool that needs approval', async () => {
+  const tools = await readFile(`${cwd}/tools.ts`, 'utf8');
+  onTestFinished(() => writeFile(`${cwd}/tools.ts`, tools));
+  await writeFile(`${cwd}/tools.ts`, tools.replace('remind: tool({', '$& needsApproval: true,'));
+  await expect(run(process.execPath, 'effects.ts')).rejects.toThrow('remind has needsApproval');
+});
+
+const event = (delta: object, reason?: string): string =>
+  `data: ${JSON.stringify({ choices: [{ delta, finish_reason: reason }] })}\n\n`;
+const CLOCK_CALL = { type: 'function', function: { name: 'clock', arguments: '{}' } };
+const SIGNATURE = { extra_content: { google: { thought_signature: 'signed' } } };
+
 describe('with the address of a model', () => {
+  /** The service sends these before it behaves like the mock. */
+  const replies: { status?: number; headers?: Record<string, string>; body: string }[] = [];
+  let lastRequest: unknown;
   const service = createServer((request, response) => {
     void json(request).then(async (body) => {
+      lastRequest = body;
+      const reply = replies.shift();
+      if (reply !== undefined) return response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
       const question = (body as { messages: { content: string }[] }).messages.at(-1)?.content;
       if (question === 'refuse' || request.headers.authorization !== 'Bearer key')
         return response.writeHead(401).end('{ "error": { "message": "Wrong key" } }');
@@ -63,13 +93,14 @@ describe('with the address of a model', () => {
     });
   });
   let ask: (user: string, text: string) => Promise<chat.Message[]>;
+  let effects: chat.Effects;
   let sentBytes: () => number;
 
   beforeAll(async () => {
     await once(service.listen(0, '127.0.0.1'), 'listening');
     vi.stubEnv('MODEL_URL', `http://127.0.0.1:${(service.address() as AddressInfo).port}/v1`);
     vi.stubEnv('MODEL_NAME', 'small').stubEnv('MODEL_KEY', 'key');
-    const { effects } = (await import(`${cwd}/effects.ts`)) as { effects: chat.Effects };
+    ({ effects } = (await import(`${cwd}/effects.ts`)) as { effects: chat.Effects });
     vi.unstubAllEnvs();
     const cluster = await LocalCluster.start({
       machines: { chat: defineDatabase({ ...chat, effects }) },
@@ -94,6 +125,49 @@ describe('with the address of a model', () => {
 
   test.for(['refuse', 'break off'])('a turn ends with a notice if the model is told to %s', async (text) => {
     expect((await ask(text, text)).at(-1)?.role).toBe('notice');
+  });
+
+  test.for(['length', 'content_filter'])('an answer that ends with %s is kept, with a notice', async (reason) => {
+    replies.push({ body: event({ content: 'Half' }, reason) });
+    expect(await ask(reason, 'Why?')).toMatchObject([{}, { text: 'Half' }, { role: 'notice' }]);
+  });
+
+  test('the text of a broken answer stays until a later attempt has text', async () => {
+    replies.push({ body: event({ content: 'Half' }) }, { status: 400, body: '' });
+    expect(await ask('kept', 'Why?')).toMatchObject([{}, { text: 'Half' }, { role: 'notice' }]);
+    replies.push({ body: event({ content: 'Half' }) }, { body: event({ content: 'Whole' }, 'stop') });
+    expect(await ask('replaced', 'Why?')).toMatchObject([{}, { text: 'Whole' }]);
+  });
+
+  test('the error of an attempt has the wait that the service asks for', async () => {
+    const instance = { history: async () => [{ id: 1, role: 'user', text: 'Why?' }] };
+    for (const [after, expected] of [
+      ['8', { retryAfterMs: 8_000 }],
+      ['Fri, 01 Jan 2100 00:00:00 GMT', { retry: false }],
+    ] as const) {
+      replies.push({ status: 429, headers: { 'retry-after': after }, body: '' });
+      await expect(effects.answer.call({ instance }, 'step')).rejects.toMatchObject(expected);
+    }
+  });
+
+  test('the model gets its calls back in one message, with their reasoning and metadata', async () => {
+    const calls = [
+      { index: 0, id: 'a', ...CLOCK_CALL, ...SIGNATURE },
+      { index: 1, id: 'b', ...CLOCK_CALL },
+    ];
+    replies.push({ body: event({ reasoning_content: 'Hm.', content: 'Wait.', tool_calls: calls }, 'tool_calls') });
+    await ask('reasoning', 'Why?');
+    const answer = { content: 'Wait.', reasoning_content: 'Hm.', tool_calls: [SIGNATURE, CLOCK_CALL] };
+    expect(lastRequest).toMatchObject({ messages: [{}, { role: 'user' }, answer, { role: 'tool' }, { role: 'tool' }] });
+  });
+
+  test.for([
+    ['a generator', 'progress', /: sunny$/],
+    ['a schema that transforms', 'year {"day": "2027-03-01"}', /: 2027$/],
+    ['toModelOutput', 'person', /: Ada$/],
+    ['a result of 800,000 NULs', 'zeros', /got 300\d{3} characters/],
+  ] as const)('the model gets the result of a tool with %s', async ([, text, expected], { task }) => {
+    expect((await ask(task.id, text)).at(-1)?.text).toMatch(expected);
   });
 
   test('a call with a wrong input is not run, and the model gets the error', async () => {
@@ -132,6 +206,8 @@ test.skipIf(findChromium() === undefined)(
       await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] }),
     );
     for (const url of urls) await until('the page is served', () => fetch(url), { retryErrors: true, explain });
+
+    expect(await readFile(`${cwd}/data/.gitignore`, 'utf8')).toBe('*\n');
 
     const errors: Error[] = [];
     const context = (await browser.newContext()).on('weberror', (event) => errors.push(event.error()));

@@ -15,6 +15,7 @@ const never = (): Promise<never> => new Promise(() => undefined);
 async function start(
   answer: (instance: Instance) => Promise<unknown>,
   runTool: (instance: Instance) => Promise<unknown> = never,
+  commands: typeof chat.commands = chat.commands,
 ): Promise<{ cluster: Pick<LocalCluster, 'advance' | 'idle'>; ada: Instance; ended: () => Promise<string[]> }> {
   const effects = {
     answer(this: Context, _step: string) {
@@ -26,7 +27,7 @@ async function start(
   };
   const cluster = await LocalCluster.start({
     nodes: 1,
-    machines: { chat: defineDatabase({ ...chat, effects }) },
+    machines: { chat: defineDatabase({ ...chat, commands, effects }) },
   });
   onTestFinished(() => cluster.stop());
   const ada = cluster.machine('chat').of('ada');
@@ -75,6 +76,18 @@ test('a turn ends at its deadline', async () => {
   );
   await cluster.advance(15 * 60_000);
   expect(await ended()).toEqual(['user: Why?', 'notice']);
+});
+
+test('a turn whose timer has failed is not busy after its deadline, and the next question ends it', async () => {
+  const { cluster, ada, ended } = await start(
+    () => Promise.reject(Object.assign(new Error('later'), { retryAfterMs: 1e7 })),
+    never,
+    { ...chat.commands, timeOut: () => undefined },
+  );
+  await cluster.advance(15 * 60_000);
+  expect(await ended()).toEqual(['user: Why?']);
+  await ada.ask('And?');
+  expect((await ada.view()).messages.map(({ role }) => role)).toEqual(['user', 'notice', 'user']);
 });
 
 test('stop keeps the text so far, and the end of a stopped effect does not touch the next turn', async () => {

@@ -25,12 +25,12 @@ export type Effects = {
 export type Role = 'user' | 'assistant' | 'tool' | 'reminder' | 'notice';
 /** Only a tool's message has `tool`, and `input` as JSON. Its `text` is the result, or null while the tool runs. */
 export type Message = { id: number; role: Role; text: string | null; tool: string | null; input: string | null };
-/** A call with an `error` is not run. */
-export type ToolCall = { tool: string; input: string; error?: string };
+/** A call with an `error` is not run. `metadata` is JSON that only the model gets back, such as its reasoning. */
+export type ToolCall = { tool: string; input: string; error?: string; metadata?: string };
 export type Reminder = { id: string; dueAt: number; text: string };
 export type View = { messages: Message[]; draft: string; isBusy: boolean; reminders: Reminder[] };
-/** `question` is the id of a message. `step` names the effect that the turn waits for. */
-type Turn = { question: number; deadline: string; effect: string; step: string };
+/** `question` is the id of a message, and `deadline` of a timer. `step` names the effect that the turn waits for. */
+type Turn = { question: number; deadline: string; endsAt: number; effect: string; step: string };
 
 export const migrations = [
   `CREATE TABLE messages (id INTEGER PRIMARY KEY, role TEXT NOT NULL, text TEXT, tool TEXT, input TEXT);
@@ -38,6 +38,8 @@ export const migrations = [
    CREATE TABLE pieces (id INTEGER PRIMARY KEY, text TEXT NOT NULL);
    CREATE TABLE turn (question INTEGER NOT NULL, deadline TEXT NOT NULL, effect TEXT, step TEXT);
    CREATE TABLE reminders (id TEXT PRIMARY KEY, dueAt INTEGER NOT NULL, text TEXT NOT NULL, isShown INTEGER NOT NULL)`,
+  `CREATE TABLE metadata (message INTEGER PRIMARY KEY, json TEXT);
+   ALTER TABLE turn ADD endsAt INTEGER NOT NULL DEFAULT 0`,
 ];
 
 /** Pages may call only `ask` and `stop`. */
@@ -45,19 +47,25 @@ export const commands = {
   ask(db: Db, text: string): void {
     if (typeof text !== 'string' || text.trim() === '' || text.length > QUESTION_LENGTH_MAX)
       throw new RangeError(`A question has 1 to ${QUESTION_LENGTH_MAX} characters.`);
-    if (turnOf(db) !== undefined) throw new Error('An answer is on its way. Stop it, or wait.');
+    if (isBusy(db)) throw new Error('An answer is on its way. Stop it, or wait.');
+    commands.timeOut(db);
     const question = addMessage(db, 'user', text);
     db.prepare('DELETE FROM messages WHERE id <= ?').run(question - MESSAGES_KEPT);
+    db.prepare('DELETE FROM metadata WHERE message <= ?').run(question - MESSAGES_KEPT);
     db.prepare('DELETE FROM reminders WHERE isShown').run();
-    const deadline = db.schedule(db.now + TURN_MS_MAX, 'timeOut');
-    db.prepare('INSERT INTO turn (question, deadline) VALUES (?, ?)').run(question, deadline);
+    const endsAt = db.now + TURN_MS_MAX;
+    const deadline = db.schedule(endsAt, 'timeOut');
+    db.prepare('INSERT INTO turn (question, deadline, endsAt) VALUES (?, ?, ?)').run(question, deadline, endsAt);
     startNextStep(db);
   },
   stop: (db: Db): void => endTurn(db, 'Stopped.'),
   timeOut: (db: Db): void => endTurn(db, 'The answer took too long.'),
 
   // Appending to one row would send the whole text to the other members each time. So each piece is a row.
-  addPiece: (db: Db, text: string): void => void db.prepare('INSERT INTO pieces (text) VALUES (?)').run(storable(text)),
+  addPiece(db: Db, text: string, isFirst = false): void {
+    if (isFirst) commands.clearPieces(db);
+    db.prepare('INSERT INTO pieces (text) VALUES (?)').run(storable(text));
+  },
   clearPieces: (db: Db): void => void db.prepare('DELETE FROM pieces').run(),
 
   answered(db: Db, calls: ToolCall[], step: string): void {
@@ -67,8 +75,11 @@ export const commands = {
       const earlier = db.prepare("SELECT id FROM messages WHERE id > ? AND role = 'tool'").all(question);
       if (earlier.length + calls.length > TOOL_CALLS_MAX) return endTurn(db, 'The model has called too many tools.');
       const insert = db.prepare("INSERT INTO messages (role, text, tool, input) VALUES ('tool', ?, ?, ?)");
-      for (const { tool, input, error } of calls)
-        insert.run(error === undefined ? null : shortened(`Error: ${error}`), storable(tool), input);
+      for (const { tool, input, error, metadata = null } of calls) {
+        const text = error === undefined ? null : shortened(`Error: ${error}`);
+        const id = insert.run(text, storable(tool), input).lastInsertRowid;
+        db.prepare('INSERT INTO metadata VALUES (?, ?)').run(id, metadata);
+      }
       startNextStep(db);
     });
   },
@@ -106,7 +117,7 @@ export const queries = {
   view: (db: Db): View => ({
     messages: newest(db.prepare<Message>('SELECT * FROM messages ORDER BY id').all(), VIEW_LENGTH_MAX),
     draft: draftOf(db),
-    isBusy: turnOf(db) !== undefined,
+    isBusy: isBusy(db),
     reminders: db.prepare<Reminder>('SELECT id, dueAt, text FROM reminders WHERE NOT isShown ORDER BY dueAt').all(),
   }),
   /** What the model gets: the newest earlier turns, and all of the present one. */
@@ -122,10 +133,17 @@ export const queries = {
   /** The whole result of a tool in the present turn. Together, the results could exceed the limit of a query. */
   result: (db: Db, id: number): string | undefined =>
     db.prepare<{ text: string }>('SELECT text FROM results WHERE message = ?').get(id)?.text,
+  metadata: (db: Db, id: number): string =>
+    db.prepare<{ json: string | null }>('SELECT json FROM metadata WHERE message = ?').get(id)?.json ?? '{}',
 };
 
 function turnOf(db: Db): Turn | undefined {
   return db.prepare<Turn>('SELECT * FROM turn').get();
+}
+
+/** A turn outlasts its deadline if a faulty release has made its timer fail. The next question then ends it. */
+function isBusy(db: Db): boolean {
+  return db.now < (turnOf(db)?.endsAt ?? 0);
 }
 
 /** Runs the next tool that has no result yet, or else the model. */

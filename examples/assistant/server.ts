@@ -1,6 +1,6 @@
 // One member, on Node or Deno. Usage: server.ts for a cluster of one, or server.ts NUMBER for one of three.
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import process from 'node:process';
 import { betterAuth } from 'better-auth';
@@ -44,6 +44,8 @@ const member = await replicate({
   listenPages: pagesAddress(id),
   allowedOrigins: origins,
 });
+// The folder has secrets. The rule is written here, since npm leaves a .gitignore out of a package.
+await writeFile('data/.gitignore', '*\n');
 
 const allAccounts = member.machine('accounts').of('all');
 const tokenKey = JSON.parse(

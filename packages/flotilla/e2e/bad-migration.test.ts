@@ -90,7 +90,7 @@ test('the rows come back, the restore can be undone, and the corrected release d
   const { undo, migrations } = await json(`tenant copy-from backups a --at ${time} --yes`);
   expect([migrations, await items('a')]).toEqual([undefined, [['tea for a']]]);
   await json(`${undo.command.replace('flotilla ', '')} --yes --no-point`);
-  expect(await items('a')).toEqual([['coffee']]);
+  expect([await items('a'), await json('tenant show a')]).toMatchObject([[['coffee']], { migrations: 2 }]);
 
   // While a tenant has the reverted migration, the corrected one needs a mark.
   await expect(deploy(FIRST, deleting(0))).rejects.toMatchObject({ code: 'InvalidConfig' });

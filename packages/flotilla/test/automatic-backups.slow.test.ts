@@ -1,5 +1,5 @@
 // Real members in this process, with automatic backups in a folder.
-import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts, temporaryFolder, until } from '@flotilla/fleet';
 import { clusterHealth } from '@flotilla/node/internal/health';
@@ -351,5 +351,10 @@ test('a restored cluster keeps the encryption of its predecessor, finds its poin
   await admin.backupNow();
   await tenants.copyFrom(at('backups'), { key: 'a', at: point.timeMs + 1 });
   expect(await tenants.of('a').texts()).toEqual(['of the predecessor']);
-  expect((await admin.erase()).olderCopies).toMatchObject([{ kind: 'former', to: point.to, cluster: point.cluster }]);
+  // An earlier attempt to restore may have left a folder too.
+  mkdirSync(join(point.to, 'a'.repeat(32)));
+  expect((await admin.erase()).olderCopies).toMatchObject([
+    { kind: 'former', to: point.to, cluster: point.cluster },
+    { kind: 'unknown', cluster: 'a'.repeat(32) },
+  ]);
 });

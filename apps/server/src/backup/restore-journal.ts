@@ -2,7 +2,7 @@
 // also use the same point, although "10 minutes ago" has moved. The cluster keeps the journal for all computers.
 import { createHash } from 'node:crypto';
 import type { FlotillaClient } from '@flotilla/client';
-import { DIRECTORY_KEYSPACE, qualifiedKey } from '@flotilla/protocol/internal';
+import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
 import { publicKeyOf } from '@flotilla/tenants/internal';
 import type { Undo } from './undo-point.js';
 
@@ -36,22 +36,37 @@ export interface RestoreMark {
   readonly migrations: readonly string[];
 }
 
-/** By qualified key, the marks of the tenants that one of these runs has replaced last. */
+/** The marks of the tenants that some runs have replaced last. */
+export interface RestoreMarks {
+  readonly size: number;
+  /** For a qualified key. */
+  get(key: string): RestoreMark | undefined;
+}
+
 export async function marksOfRuns(
   client: FlotillaClient,
   database: string,
   runs: readonly string[],
-): Promise<Map<string, RestoreMark>> {
-  const [prefix, marks] = [marksPrefix(database), new Map<string, RestoreMark>()];
-  for await (const pair of runs.length === 0 ? [] : client.scan({ prefix }, IN_DIRECTORY)) {
+): Promise<RestoreMarks> {
+  const marks = new Map<string, RestoreMark>();
+  for await (const pair of runs.length === 0 ? [] : client.scan({ prefix: marksPrefix(database) }, IN_DIRECTORY)) {
     const mark = pair.json<RestoreMark>();
-    if (runs.includes(mark.run)) marks.set(qualifiedKey(database, pair.keyText().slice(prefix.length)), mark);
+    if (runs.includes(mark.run)) marks.set(pair.keyText(), mark);
   }
-  return marks;
+  return { size: marks.size, get: (key) => marks.get(markKeyOf(database, key)) };
 }
 
 function marksPrefix(database: string): string {
   return `restores/tenants/${database}/`;
+}
+
+/** A tenant's key may be personal data, which must not outlast the tenant's removal. */
+function markKeyOf(database: string, key: string): string {
+  return marksPrefix(database) + digestOf(publicKeyOf(key));
+}
+
+function digestOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 32);
 }
 
 /** Notes which tenants of one selection have been restored. */
@@ -62,11 +77,10 @@ export class RestoreJournal {
 
   /** @param selection Says which tenants are meant. Another selection has another journal */
   constructor(client: FlotillaClient, database: string, selection: unknown) {
-    // A restored cluster has the journals of its predecessor, which are not its own.
-    const digest = createHash('sha256').update(JSON.stringify([client.clusterId, database, selection]));
     this.#client = client;
     this.#database = database;
-    this.#key = `restores/unfinished/${digest.digest('hex').slice(0, 32)}`;
+    // A restored cluster has the journals of its predecessor, which are not its own.
+    this.#key = `restores/unfinished/${digestOf([client.clusterId, database, selection])}`;
   }
 
   async unfinished(): Promise<UnfinishedRestore | undefined> {
@@ -78,7 +92,7 @@ export class RestoreJournal {
   }
 
   async noteRestored(key: string, mark: RestoreMark): Promise<void> {
-    const stored = marksPrefix(this.#database) + (publicKeyOf(key) ?? '');
+    const stored = markKeyOf(this.#database, key);
     await this.#client.put(stored, JSON.stringify(mark), { ...IN_DIRECTORY, ttlMs: MARK_MS });
   }
 

@@ -13,7 +13,7 @@ import {
   NO_KEY,
 } from '@flotilla/tenants/internal';
 import { groupOfTenant } from '../commands/tenant-options.js';
-import type { RestoreMark } from './restore-journal.js';
+import type { RestoreMarks } from './restore-journal.js';
 import type { TenantSelection } from './tenant-selection.js';
 
 /** A backup whose tenants go into a cluster. */
@@ -45,7 +45,7 @@ export interface RestorePlan {
 export async function planRestore(
   source: RestoreSource,
   selection: TenantSelection,
-  { onlyExisting, marks }: { readonly onlyExisting: boolean; readonly marks: ReadonlyMap<string, RestoreMark> },
+  { onlyExisting, marks }: { readonly onlyExisting: boolean; readonly marks: RestoreMarks },
 ): Promise<RestorePlan> {
   const { client, database, contents, signal } = source;
   const existing = new Set<string>();
@@ -66,7 +66,7 @@ export async function planRestore(
     created: new Set(keys.filter((key) => !existing.has(key))),
     notInBackup: [...(selection.listed ?? existing)].filter((key) => !contents.tenants.has(key)),
     restoredBefore: selected.filter(isRestored).length,
-    again: keys.filter((key) => marks.has(key)),
+    again: keys.filter((key) => marks.get(key) !== undefined),
     migrations: await migrationsFor(source, keys, givenFor),
   };
 }

@@ -41,7 +41,7 @@ export async function selectionOf(
       throw new NotFound(
         'that run has replaced no tenant, or later ones have replaced them again, or it is older than 7 days',
       );
-    return { listed: new Set(marks.keys()), includes: (key) => marks.has(key), identity: { restoredBy } };
+    return { listed: undefined, includes: (key) => marks.get(key) !== undefined, identity: { restoredBy } };
   }
   if (groups !== undefined) {
     checkGroups(client, groups);

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import type { FlotillaClient } from '@flotilla/client';
 import { aborted } from '@flotilla/errors/internal';
 import { type ChosenPoint, TenantBackup } from '@flotilla/node/internal/server';
-import { notInBackup, publicKeyOf, recordsPrefixOf, tenantName } from '@flotilla/tenants/internal';
+import { databaseOf, notInBackup, publicKeyOf, recordsPrefixOf, tenantName } from '@flotilla/tenants/internal';
 import type { Command } from 'commander';
 import {
   byPointText,
@@ -119,7 +119,11 @@ async function restore(
     ]);
   const again = new Set(plan.again);
   const earlierCommands = earlierRuns
-    .filter(({ id }) => [...marks].some(([key, mark]) => mark.run === id && !again.has(key)))
+    .filter(({ id }) =>
+      [...contents.tenants.keys()].some(
+        (key) => databaseOf(key) === database && marks.get(key)?.run === id && !again.has(key),
+      ),
+    )
     .flatMap((each) => commandOf(each) ?? []);
   await journal.begin({ request, cluster, timeMs, runs: [...earlierRuns, run] });
   const outcome: Outcome = { restored: 0, failed: [], warnings: [] };

@@ -31,7 +31,7 @@ export interface BackupNotes {
   readonly formers: readonly FormerFolder[];
   /** False if 0.10 has made backups of this cluster or of a predecessor, so that `formers` may lack folders. */
   readonly knowsAllFormers: boolean;
-  /** Whether the cluster was restored from an encrypted point. */
+  /** Whether the last point was encrypted. Before the first one, that of the predecessor counts. */
   readonly wasEncrypted: boolean;
   /** When all series were last checked for lost objects, in ms since 1970. */
   readonly checkedMs: number;
@@ -80,7 +80,7 @@ export function notesOf(clusterId: string, { record, notes, origin }: StoredKeys
     to: undefined,
     formers: withFormers(notes?.formers ?? [], ...inherited),
     knowsAllFormers: notes?.knowsAllFormers ?? (record === undefined && origin === undefined),
-    wasEncrypted: origin?.isEncrypted ?? false,
+    wasEncrypted: origin?.isEncrypted ?? notes?.wasEncrypted ?? false,
     checkedMs: 0,
     damage: undefined,
     pruneFailure: undefined,

@@ -207,7 +207,7 @@ export class BackupRuns {
     const checkUntil = runtime.now() + Math.max(settings.everyMs, CHECK_MS_MIN);
     while (open.checkedPacks < open.packs && runtime.now() < checkUntil) await open.checkNextPack(signal);
     await checkListed(open.series, index.name, this.#listed, this.#parts);
-    await record.note({ to: settings.place.store.name });
+    await record.note({ to: settings.place.store.name, wasEncrypted: settings.place.encryptionKey !== undefined });
     const [path, lacked] = [open.series.indexPath(index.name), lacks.slice(0, NAMED_TENANTS_MAX)];
     await record.notePoint({ path, timeMs: index.timeMs, lackedCount: lacks.length, lacked });
     const { objects, bytes } = output.uploaded;

@@ -73,12 +73,13 @@ function formerCopies(
     if (former.to === to) return listed === undefined && former.folder !== record.folder;
     return former.to !== undefined || !here.includes(former.folder);
   });
-  const reason = 'they are of another cluster, and have the data if this cluster was restored from them';
+  const reason =
+    'they are of another cluster, and have the data if one was restored from the other, or both from a third';
   return [
     ...here.filter(isFormer).map((cluster) => copyOf(to, cluster, '')),
     ...unchecked.map((former) => copyOf(former.to ?? null, former.folder, ', and cannot see whether they still exist')),
     ...here
-      .filter((folder) => !knowsAllFormers && !isFormer(folder))
+      .filter((folder) => (!knowsAllFormers || formers.length > 0) && !isFormer(folder))
       .map((cluster): OlderCopy => ({ to, cluster, kind: 'unknown', reason })),
   ];
 }

@@ -32,18 +32,20 @@ export function loadFile(
   { path, baseline, limit, ...spec }: LoadSpec,
   migrations: TenantMigrations,
   target: string,
-): ChangedFile & Disposable {
+): { readonly changed: ChangedFile & Disposable; readonly historyLength: number } {
+  let historyLength = 0;
   try {
     prepareUpload(path, (connection) => {
       migrations.adopt(connection, baseline, spec);
       migrate(connection, migrations, spec);
+      historyLength = connection.own('SELECT number FROM flotilla_migrations').length;
     });
   } finally {
     for (const each of [`${path}-wal`, `${path}-journal`]) removeFile(each);
   }
   using source = openToRead(path) as DiskFile;
   const changed = rebuilt(source, target, { damaged: (reason) => unusable(`it is damaged: ${reason}`) });
-  if (changed.pages <= limit.pages) return changed;
+  if (changed.pages <= limit.pages) return { changed, historyLength };
   changed[Symbol.dispose]();
   throw aboveLimit(changed.pages, limit);
 }

@@ -18,3 +18,8 @@ test('it also takes the smallest tenant for each other list of migrations, up to
   const taken = withOtherSchemas(tenants, tenants.slice(-1)).map(({ pages }) => pages);
   expect(taken).toEqual([3, 5, 7, 9, 11, 13, 15, 17, 19, 21]);
 });
+
+test('it takes a tenant that has more migrations than its list', () => {
+  const tenants = [1, 1, 2].map((migrations, at) => ({ key: `${at}`, pages: 1, schema: 7, migrations }));
+  expect(withOtherSchemas(tenants, tenants.slice(0, 1))).toEqual([tenants[2]]);
+});

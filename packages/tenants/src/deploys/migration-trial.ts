@@ -37,6 +37,7 @@ export interface ListedTenant {
   readonly pages: number;
   /** See `TenantRecord`. */
   readonly schema: number;
+  readonly migrations?: number;
 }
 
 /** The first tenants of a database. */
@@ -48,7 +49,10 @@ export async function someTenants(
   for await (const pair of client.scan({ prefix: instancesPrefix(database) }, { signal })) {
     const [key, record] = [tenantOfStoredKey(keyspacePrefix(0) + toOneByteString(pair.key)), recordIn(pair.value)];
     if (key === undefined || record === undefined) continue;
-    if (tenants.push({ key, pages: record.pages, schema: record.schema }) === SAMPLE.among) break;
+    if (
+      tenants.push({ key, pages: record.pages, schema: record.schema, migrations: record.migrations }) === SAMPLE.among
+    )
+      break;
   }
   return tenants;
 }
@@ -78,9 +82,11 @@ export function sampleOf(tenants: readonly ListedTenant[]): ListedTenant[] {
  * migrations that no tenant of the sample has got last.
  */
 export function withOtherSchemas(tenants: readonly ListedTenant[], sample: readonly ListedTenant[]): ListedTenant[] {
-  const seen = new Set(sample.map(({ schema }) => schema));
+  // A file that was copied in may have more migrations than its list.
+  const kindOf = ({ schema, migrations }: ListedTenant): string => `${schema} ${migrations}`;
+  const seen = new Set(sample.map(kindOf));
   const smallestFirst = tenants.filter(({ pages }) => pages <= PAGES_MAX.most).sort((a, b) => a.pages - b.pages);
-  const others = smallestFirst.filter(({ schema }) => !seen.has(schema) && seen.add(schema));
+  const others = smallestFirst.filter((each) => !seen.has(kindOf(each)) && seen.add(kindOf(each)));
   return others.slice(0, SAMPLE.forSchemas);
 }
 
@@ -143,8 +149,8 @@ function twoSchemas(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
     `old tenants would end with another schema than new ones: ${cause.details.reason}. A migration does not run again ` +
     `where its earlier text has run, and going back undoes none. So, ${UNLESS_IT_DAMAGES}, put each migration that has ` +
     'run back as it was, and make your change in a new one after them. If it does damage, restore the tenants that ran ' +
-    'it. A tenant that no backup has can be copied out with flotilla tenant copy-to, mended with sqlite3, and copied ' +
-    'in again. If tenants differ only in constraints or indexes, add a migration that rebuilds those. ' +
+    'it. A tenant that no backup has can be copied out with flotilla tenant copy-to, taken back to the earlier schema and ' +
+    'history with sqlite3, and copied in again. If tenants differ only in constraints or indexes, add a migration that rebuilds those. ' +
     ADVICE_FOR_DEVELOPERS;
   return invalidConfig('migrations', reason, { cause });
 }

@@ -129,6 +129,8 @@ export interface Run extends Disposable {
   readonly first: Chunk | undefined;
   /** How many pages it has written. */
   readonly writtenPages: number;
+  /** For a loaded file: how many migrations it has run, also those that the cluster has taken back. */
+  readonly historyLength?: number | undefined;
   /** How long its queries have run, without the wait for their turn (ms). */
   readonly runMs?: number | undefined;
   /** The indexes of the queries that have read `db.caller`. Undefined if that is not known. */

@@ -337,7 +337,10 @@ export class TenantOperations {
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, tenant.record?.pages ?? 0) };
     const run = await this.#member.runner.load({ ...spec, ...this.#migrationChoice(tenant), limit });
-    const ran = this.#ran(tenant, run, { version: this.#newVersion(), ...notedOf(tenant.wanted), keptPages: 0 });
+    const { schema, migrations: given } = notedOf(tenant.wanted);
+    // The check of a deploy must notice a file with further migrations.
+    const migrations = Math.max(given, run.historyLength ?? 0);
+    const ran = this.#ran(tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
     const log = async (payload: Payload): Promise<boolean> => {
       const isApplied = await ran.log(payload);
       if (isApplied) reportTenantEvent(this.#member.node, 'tenant.replaced', tenant.key);

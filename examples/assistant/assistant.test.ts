@@ -150,6 +150,13 @@ describe('with the address of a model', () => {
     }
   });
 
+  test('after a turn without an answer, the roles still alternate', async () => {
+    replies.push({ status: 400, body: '{}' });
+    await ask('alternating', 'First');
+    await ask('alternating', 'Second');
+    expect(lastRequest).toMatchObject({ messages: [{}, { role: 'user' }, { role: 'assistant' }, { role: 'user' }] });
+  });
+
   test('the model gets its calls back in one message, with their reasoning and metadata', async () => {
     const calls = [
       { index: 0, id: 'a', ...CLOCK_CALL, ...SIGNATURE },

@@ -91,6 +91,9 @@ async function modelMessagesOf({ instance }: Context, endId = Infinity): Promise
   const messages: ModelMessage[] = [];
   let answer: Exclude<AssistantContent, string> = [];
   for (const { id, role, text, tool, input } of history) {
+    // After a stop or a failure, a turn has no answer. Some services refuse a chat whose roles do not alternate.
+    if (role === 'user' && (messages.at(-1)?.role ?? 'assistant') !== 'assistant')
+      messages.push({ role: 'assistant', content: '(No answer.)' });
     if (role === 'user') messages.push({ role, content: text ?? '' });
     if (role === 'assistant') messages.push({ role, content: (answer = [{ type: 'text', text: text ?? '' }]) });
     if (role !== 'tool') continue;

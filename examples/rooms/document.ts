@@ -27,6 +27,8 @@ export type Progress = { read: Mark | undefined; written: Mark | undefined };
 export type Piece = Mark & { isSnapshot: number; size: number; data: Uint8Array; mustCompare?: true };
 /** Whether the tenant has the rows of a page. For `expired`, it no longer has their stamps, and cannot tell. */
 type Standing = 'known' | 'expired' | 'lost';
+/** See `push`. */
+export type Pushed = Mark | 'readFirst' | 'uploadAgain' | undefined;
 /** The parts that a page has staged. */
 export type Upload = { name: string; count: number };
 
@@ -56,16 +58,19 @@ export const commands = {
 
   /**
    * Appends an update, and returns its row. It stores nothing if it returns undefined, after which the page must start
-   * again, or `readFirst`, after which the page must catch up and push once more.
+   * again, or `readFirst`, after which the page must catch up and push once more, or `uploadAgain` if the staged
+   * parts have expired.
    */
-  push(db: Database, progress: Progress, lastPart: Uint8Array, upload?: Upload): Mark | 'readFirst' | undefined {
+  push(db: Database, progress: Progress, lastPart: Uint8Array, upload?: Upload): Pushed {
     checkPart(lastPart);
     const standing = standingOf(db, progress);
     if (standing !== 'known') {
       if (upload !== undefined) db.prepare('DELETE FROM parts WHERE upload = ?').run(upload.name);
       return standing === 'expired' ? 'readFirst' : undefined;
     }
-    const update = upload === undefined ? lastPart : joinBytes([...takeParts(db, upload), lastPart]);
+    const parts = upload === undefined ? [] : takeParts(db, upload);
+    if (parts.length !== (upload?.count ?? 0)) return 'uploadAgain';
+    const update = joinBytes([...parts, lastPart]);
     if (!isWellFormed(update)) throw new Refusal('The change is damaged.');
     // Only compaction frees deleted text, so pastes could otherwise fill the tenant.
     if (update.length > SMALL_UPDATE_BYTES) makeSpace(db, update.length);
@@ -155,9 +160,8 @@ function storedBytes(db: Database): number {
   return bytesIn('updates') + bytesIn('parts');
 }
 
-function takeParts(db: Database, { name, count }: Upload): Uint8Array[] {
+function takeParts(db: Database, { name }: Upload): Uint8Array[] {
   const parts = db.prepare<{ data: Uint8Array }>('SELECT data FROM parts WHERE upload = ? ORDER BY number').all(name);
-  if (parts.length !== count) throw new Refusal('Parts of the change are missing.');
   db.prepare('DELETE FROM parts WHERE upload = ?').run(name);
   return parts.map(({ data }) => data);
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@flotilla/fleet';
 import { LocalCluster } from 'flotilla/testing';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -204,6 +204,24 @@ test('an object saves a change of its own, and a host that stops saves the rest'
   await until('the change is saved', () => saved.includes('tick'));
   await host.stop();
   expect(saved).toEqual(['join', 'tick', 'leave', 'end']);
+});
+
+test('a slow receive keeps its page informed, and the changes of a slow end are saved', async () => {
+  let [state, saved] = ['open', ''];
+  const { address } = await startHost(async () => ({
+    join: (peer) => peer.send('hello'),
+    receive: (peer) =>
+      until('the page has a sign of life', () => page.heard.includes('')).then(() => peer.send('done')),
+    leave: () => undefined,
+    end: () => sleep(2_200).then(() => void (state = 'ended')),
+    save: async () => void (saved = state),
+  }));
+  const page = await visit(`${address}/slow-calls`);
+  page.socket.send('work');
+  await until('the call has ended', () => page.heard.includes('done'));
+  page.socket.close();
+  await until('the lock is free', () => isFree('slow-calls'));
+  expect(saved).toBe('ended');
 });
 
 test('an object learns that its host has given up the room', async () => {

@@ -7,7 +7,7 @@ import { Visit, type VisitedRoom } from './visit.ts';
 
 /** A host that stops, or gives up a room, waits this long for the object's calls, and as long for its last save. */
 const GRACE_MS = 2_000;
-/** In a careful room, a call waits at most this long for the one before it. */
+/** So long does a careful room wait for a call before the next one, and a room without visitors for its `end`. */
 const CALL_MS_MAX = 10_000;
 /** A save with such an error is refused for its content, so the next host could not store that either. */
 const UNSTORABLE = new Set(['InvalidArgument', 'LimitExceeded']);
@@ -101,22 +101,25 @@ export class HostedRoom implements VisitedRoom {
   }
 
   async #end(): Promise<void> {
+    const endMs = this.#visits.size === 0 ? CALL_MS_MAX : GRACE_MS;
     for (const visit of this.#visits) visit.drop();
     await within(GRACE_MS, Promise.all([...this.#visits].map(({ left }) => left)));
-    await within(GRACE_MS, this.#endObject());
+    if ((await within(endMs, this.#endObject())) === undefined)
+      console.error(`The object of ${this.name} took more than ${endMs} ms to end. Its later changes are lost.`);
+    this.afterSave(() => undefined);
+    if (this.#maySave) await within(GRACE_MS, this.#saves);
     this.#maySave = false;
     await this.#lock.release();
     this.#host.onEnd();
   }
 
-  async #endObject(): Promise<void> {
+  async #endObject(): Promise<'ended'> {
     try {
       await this.object.end?.();
     } catch (error) {
       console.error(`The object of ${this.name} could not end: ${String(error)}`);
     }
-    this.afterSave(() => undefined);
-    if (this.#maySave) await this.#saves;
+    return 'ended';
   }
 
   #endIfEmpty(): void {

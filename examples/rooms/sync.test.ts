@@ -13,6 +13,8 @@ const REPLACED = 'The document was restored or removed.';
 
 /** Stands for a faulty release. The next push throws it. */
 let fault: Error | undefined;
+/** Stands for a long pause within an upload. The next push finds no parts. */
+let partsHaveExpired = false;
 
 const commands = {
   ...document.commands,
@@ -20,6 +22,8 @@ const commands = {
     const error = fault;
     fault = undefined;
     if (error !== undefined) throw error;
+    if (partsHaveExpired) db.prepare('DELETE FROM parts').run();
+    partsHaveExpired = false;
     return document.commands.push(db, progress, lastPart, upload);
   },
   /** Stands for a damaged update that `push` has not noticed. The next push compacts it. */
@@ -78,6 +82,14 @@ test.for([1_000, 200_000])('a page keeps %i letters while a faulty release makes
   editor.text.insert(0, 'x'.repeat(length));
   await editor.saved();
   expect([fault, (await open(`faulty ${length}`)).text.length]).toEqual([undefined, length]);
+});
+
+test('a page uploads a large paste again if its parts have expired', async () => {
+  const page = await open('expired parts');
+  partsHaveExpired = true;
+  page.text.insert(0, 'x'.repeat(400_000));
+  await until('the paste is stored', () => !page.sync.hasUnsavedEdits);
+  expect((await open('expired parts')).text.length).toBe(400_000);
 });
 
 test('a row that cannot be applied stops neither the pages nor compaction', async () => {
@@ -253,7 +265,6 @@ test('the commands refuse what no page could read', async () => {
   for (const update of [Uint8Array.of(9, 9, 9), updateThatRefersAhead(), emptyDeletion])
     await expect(tenant.push(START, update)).rejects.toMatchObject({ name: 'Refusal' });
   await expect(tenant.push(START, 'text' as never)).rejects.toThrow('Send up to');
-  await expect(tenant.push(START, updateWith('x'), { name: 'none', count: 1 })).rejects.toThrow('missing');
   await expect(tenant.stage('name', 63, Uint8Array.of(1))).rejects.toThrow('too large');
   expect(await tenant.after(START, 0)).toEqual([]);
 });

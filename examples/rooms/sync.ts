@@ -151,6 +151,7 @@ export class DocumentSync {
         const [count, progress] = [this.#unsent.length, this.#progress];
         const written = await this.#push(Y.mergeUpdates(this.#unsent));
         if (written === undefined) return this.#end(REPLACED);
+        if (written === 'uploadAgain') continue;
         if (written === 'readFirst') {
           while (this.#progress === progress && this.#endReason === undefined) await sleep(RETRY_MS);
           continue;
@@ -166,7 +167,7 @@ export class DocumentSync {
     }
   }
 
-  async #push(update: Uint8Array): Promise<Document.Mark | 'readFirst' | undefined> {
+  async #push(update: Uint8Array): Promise<Document.Pushed> {
     const [documents, key, progress] = [this.#documents, this.#key, this.#progress];
     // Yjs ignores an update that it gets twice, so a repeated push does no harm.
     if (update.length <= PART_BYTES) return this.#retry(() => documents.of(key).push(progress, update));

@@ -5,6 +5,8 @@ import { EXPELLED, JOIN_FAILED, type LiveObject, type Message, MESSAGE_REFUSED, 
 /** A socket is dropped if more bytes wait for it, or if more of its messages wait for their turn or for a save. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 const UNSAVED_MESSAGES_MAX = 256;
+/** A page's pings wait behind a long `receive`. So that it does not hang up, it gets an empty message this often. */
+const SIGN_OF_LIFE_MS = 3_000;
 /** A close frame has no space for more (RFC 6455, section 5.5). */
 const REASON_BYTES_MAX = 123;
 
@@ -79,11 +81,14 @@ export class Visit {
   }
 
   async #receive(message: Message): Promise<void> {
+    const signOfLife = setInterval(() => sendOrDrop(this.#socket, ''), SIGN_OF_LIFE_MS).unref();
     try {
       await this.#room.call(() => (this.#isRefused ? undefined : this.#room.object.receive(this.#peer, message)), this);
       this.#room.afterSave(() => this.#unsavedMessages--);
     } catch {
       this.#closeAfterSave(MESSAGE_REFUSED, 'The message was refused.');
+    } finally {
+      clearInterval(signOfLife);
     }
   }
 

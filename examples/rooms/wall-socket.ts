@@ -88,6 +88,7 @@ export class WallSocket {
     socket.onclose = hangUp;
     socket.onmessage = ({ data }: MessageEvent<string>) => {
       hasHeard = true;
+      if (data === '') return;
       const message = JSON.parse(data) as FromWall;
       this.#onMessage(message);
       if ('notes' in message) this.#confirm(message);

@@ -12,7 +12,6 @@ import {
   zonedText,
 } from '@flotilla/node/internal/server';
 import type { BackupAccess, BackupPoint, RestoreProgress } from '@flotilla/protocol/internal';
-import type { Command } from 'commander';
 import { interruption } from '../cli/connection.js';
 import { visibleEnvironment } from '../config/environment.js';
 import { byteSize } from '../output/numbers.js';
@@ -26,23 +25,10 @@ export interface PointOptions {
   readonly json?: boolean;
 }
 
-export const PLACE_HELP = 'the folder or the URL of automatic backups';
-export const SECRETS_HELP: string = `
-The keys of a bucket are read from ${BACKUP_VARIABLES.accessKeyId} and ${BACKUP_VARIABLES.secretAccessKey},
-and if needed from ${BACKUP_VARIABLES.sessionToken} and ${BACKUP_VARIABLES.region}.
-Encrypted backups need ${BACKUP_VARIABLES.encryptionKey}.`;
-
 /** While a bucket fails, a warning is printed at this interval (ms). */
 const RETRY_WARNING_MS = 30_000;
 /** The command line has warned about the path already. */
 const SILENT_HOST: PathHost = { ...PATH_HOST, warn: () => undefined };
-
-export function withPointOptions(command: Command): Command {
-  return command
-    .option('--at <time>', 'take the last point up to this time, such as 2027-01-03T14:04Z, 14:04 or "10 minutes ago"')
-    .option('--cluster <id>', 'the cluster whose point to take, if several have written there')
-    .addHelpText('after', SECRETS_HELP);
-}
 
 export function accessFromEnvironment(): BackupAccess {
   return backupAccessFromEnvironment(visibleEnvironment(process.env, Object.values(BACKUP_VARIABLES), denoHere()));

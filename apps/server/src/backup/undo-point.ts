@@ -4,7 +4,6 @@ import { isFlotillaError } from '@flotilla/errors';
 import { aborted, reasonOf } from '@flotilla/errors/internal';
 import { reportsOf } from '@flotilla/node/internal/health';
 import { takeUndoPoint } from '@flotilla/node/internal/server';
-import type { Command } from 'commander';
 import type { ConnectionOptions } from '../cli/command-options.js';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { confirmed, errorLine, warn } from '../output/print.js';
@@ -32,10 +31,6 @@ const CONNECTION_FLAGS = {
   tlsKey: '--tls-key',
   spiffeServers: '--spiffe-servers',
 } as const;
-
-export function withUndoOption(command: Command): Command {
-  return command.option('--no-point', 'do not take a point of the automatic backups first; it cannot be undone then');
-}
 
 /**
  * Takes a point, if the cluster has automatic backups. If that fails, it warns, and asks whether to go on. Resolves to

@@ -9,14 +9,13 @@ import { Command, Option } from 'commander';
 import { type BackupItem, ITEM_KINDS, type ItemKind, itemsOf } from '../backup/backup-items.js';
 import {
   openSource,
-  PLACE_HELP,
   pointJson,
   pointLines,
   type PointOptions,
   timeText,
-  withPointOptions,
   withPointProgress,
 } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions } from '../backup/restore-flags.js';
 import { interruption } from '../cli/connection.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { byteSize } from '../output/numbers.js';

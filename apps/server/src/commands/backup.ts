@@ -9,15 +9,8 @@ import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
 import { exactnessText } from '../backup/backup-exactness.js';
 import { openBackupOutput } from '../backup/backup-output.js';
-import {
-  openSource,
-  PLACE_HELP,
-  pointJson,
-  pointLines,
-  type PointOptions,
-  withPointOptions,
-  withPointProgress,
-} from '../backup/backup-point.js';
+import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions } from '../backup/restore-flags.js';
 import { contentText, warningsOf } from '../backup/backup-text.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';

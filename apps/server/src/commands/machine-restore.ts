@@ -3,15 +3,8 @@ import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { headKeyOf, MACHINE_NAME } from '@flotilla/protocol/internal';
 import type { Command } from 'commander';
-import {
-  openSource,
-  PLACE_HELP,
-  pointJson,
-  pointLines,
-  type PointOptions,
-  withPointOptions,
-  withPointProgress,
-} from '../backup/backup-point.js';
+import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions, withUndoOption } from '../backup/restore-flags.js';
 import { liveHead, restoreInstance } from '../backup/restore-instance.js';
 import { savedInstance } from '../backup/saved-instance.js';
 import { SavedPairs } from '../backup/saved-pairs.js';
@@ -23,7 +16,6 @@ import {
   undoLines,
   type UndoOptions,
   withUndoNotice,
-  withUndoOption,
 } from '../backup/undo-point.js';
 import { clusterCommand } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';

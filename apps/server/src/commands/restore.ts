@@ -5,15 +5,8 @@ import { type ChosenPoint, localQuota, restoreBackup, type Restored } from '@flo
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
-import {
-  openSource,
-  PLACE_HELP,
-  pointJson,
-  pointLines,
-  type PointOptions,
-  withPointOptions,
-  withPointProgress,
-} from '../backup/backup-point.js';
+import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions } from '../backup/restore-flags.js';
 import { contentText, warningsOf } from '../backup/backup-text.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';

@@ -11,13 +11,12 @@ import type { Command } from 'commander';
 import {
   byPointText,
   openSource,
-  PLACE_HELP,
   pointJson,
   pointLines,
   type PointOptions,
-  withPointOptions,
   withPointProgress,
 } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions, withUndoOption } from '../backup/restore-flags.js';
 import { loadHistoryReader } from '../backup/history-reader.js';
 import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js';
 import {
@@ -28,7 +27,6 @@ import {
   undoJson,
   undoLines,
   type UndoOptions,
-  withUndoOption,
 } from '../backup/undo-point.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';

@@ -5,30 +5,15 @@ import { aborted } from '@flotilla/errors/internal';
 import { type ChosenPoint, TenantBackup } from '@flotilla/node/internal/server';
 import { databaseOf, notInBackup, publicKeyOf, recordsPrefixOf, tenantName } from '@flotilla/tenants/internal';
 import type { Command } from 'commander';
-import {
-  byPointText,
-  openSource,
-  PLACE_HELP,
-  pointJson,
-  pointLines,
-  type PointOptions,
-  timeText,
-  withPointOptions,
-} from '../backup/backup-point.js';
+import { byPointText, openSource, pointJson, pointLines, type PointOptions, timeText } from '../backup/backup-point.js';
+import { PLACE_HELP, withPointOptions, withUndoOption } from '../backup/restore-flags.js';
 import { loadHistoryReader } from '../backup/history-reader.js';
 import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js';
 import { marksOfRuns, RestoreJournal, type RestoreRun, type UnfinishedRestore } from '../backup/restore-journal.js';
 import { planRestore, type RestorePlan, type RestoreSource } from '../backup/restore-plan.js';
 import { restoreTenants } from '../backup/restore-tenants.js';
 import { selectionOf, type SelectionOptions } from '../backup/tenant-selection.js';
-import {
-  prepareUndo,
-  undoCommand,
-  undoJson,
-  undoLines,
-  type UndoOptions,
-  withUndoOption,
-} from '../backup/undo-point.js';
+import { prepareUndo, undoCommand, undoJson, undoLines, type UndoOptions } from '../backup/undo-point.js';
 import { interruption } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
 import { ExitCode, exitCodeOf, NotFound } from '../errors/exit-code.js';

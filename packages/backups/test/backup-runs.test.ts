@@ -214,7 +214,7 @@ test('a check finds that an older series has lost a pack with patches', async ()
   expect(await damage()).toBe(patches!.path);
 });
 
-test('a lost point on which no other one builds is no damage', async () => {
+test('losing a point that no later point needs raises no problem', async () => {
   const { writer, objects, paths } = await scene();
   const { runs, damage } = await writer();
   for (let times = 0; times < 3; times++) await runs.run();
@@ -234,7 +234,7 @@ test('a pack that the store has changed ends its series, and counts as damage', 
   expect([series().length, await damage()]).toEqual([2, paths(/pack$/)[1]]);
 });
 
-test('a check that fails once is no problem, and archived objects are one', async () => {
+test('archived objects raise a problem, and a single failed check does not', async () => {
   const { writer, place, clock } = await scene();
   await (await writer()).runs.run();
   const get: ObjectStore['get'] = (path, _, range) =>

@@ -110,6 +110,7 @@ async function restoreHeld(target: Target, saved: SavedInstance, holdKey: string
       [...deletesAround(headKey, spared), ...together.map((write) => operationOf(headKey, write))],
     );
   } catch (error) {
+    // The first error is the one to report. If this delete fails too, the leader's next save removes the staged parts.
     if (staged.length > 0 && !(isSwitching && toFlotillaError(error).outcome === 'unknown'))
       await client.delete({ prefix: headKey + savePrefix(id) }).catch(() => undefined);
     throw error;

@@ -11,7 +11,7 @@ export interface CopiesContext {
   readonly place: BackupPlace | undefined;
   readonly nowMs: number;
   readonly signal: AbortSignal;
-  /** After it, the store is no longer waited for. */
+  /** Ends the wait for the store. */
   readonly storeSignal: AbortSignal;
 }
 

@@ -27,16 +27,16 @@ if (!Number.isSafeInteger(seed))
 /** Tests import the sources of other packages, so that they never use an outdated build. */
 const SOURCES = ['@flotilla/source'];
 const NOT_OURS = ['**/node_modules/**', '**/dist/**'];
-const UNIT_TESTS = '{packages,apps,tools,tools/proof}/*/{src,test}/**';
+const UNIT_TESTS = '{packages/*,apps,tools,tools/proof}/*/{src,test}/**';
 const CHECKS = 'tools/checks/test/**';
 
 /** Tests of code whose result depends on the runtime: its clocks, text, cryptography, WebAssembly and ports. */
 const DIFFERS_BY_RUNTIME = [
-  'packages/{bytes,runtime,transport-message-port}/**/*.test.ts',
-  'packages/client/src/json-lines/read-source.test.ts',
-  'packages/testing/src/local-cluster.test.ts',
-  'packages/transport/src/proof/*.test.ts',
-  'packages/*/src/golden.test.ts',
+  'packages/*/{bytes,runtime,transport-message-port}/**/*.test.ts',
+  'packages/2-store/client/src/json-lines/read-source.test.ts',
+  'packages/4-proof/testing/src/local-cluster.test.ts',
+  'packages/1-multi-raft/transport/src/proof/*.test.ts',
+  'packages/*/*/src/golden.test.ts',
 ];
 
 /**
@@ -44,8 +44,8 @@ const DIFFERS_BY_RUNTIME = [
  * Node, unless the command line names them. The full tests add the consensus core, which must be right on each runtime.
  */
 const REPEATED = isFiltered
-  ? ['packages/*/{src,test}/**/*.test.ts']
-  : [...DIFFERS_BY_RUNTIME, ...(isFull ? ['packages/raft-core/{src,test}/**/!(*.slow).test.ts'] : [])];
+  ? ['packages/*/*/{src,test}/**/*.test.ts']
+  : [...DIFFERS_BY_RUNTIME, ...(isFull ? ['packages/1-multi-raft/raft-core/{src,test}/**/!(*.slow).test.ts'] : [])];
 
 /**
  * A worker holds all sources and results. With V8's defaults, the buffers of the tests make it mark them every few
@@ -112,17 +112,17 @@ const deno = unitTests('deno', {
   name: 'deno',
   include: [
     '**/*.deno.test.ts',
-    'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
-    'packages/node/src/http/http-drain.test.ts',
-    'packages/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
-    'packages/quic-transport-ponyfill/test/*.test.ts',
-    'packages/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
-    'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
+    'packages/*/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
+    'packages/2-store/node/src/http/http-drain.test.ts',
+    'packages/2-store/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
+    'packages/1-multi-raft/quic-transport-ponyfill/test/*.test.ts',
+    'packages/3-applications/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
+    'packages/3-applications/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
     ...REPEATED,
   ],
   exclude: [
-    'packages/{storage-browser,flotilla}/**',
-    'packages/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
+    'packages/*/{storage-browser,flotilla}/**',
+    'packages/2-store/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
     // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
     ...(isFull ? [] : ['**/lossy-conformance.*']),
   ],
@@ -133,11 +133,11 @@ const chromium = (executablePath: string): Project =>
     name: 'chromium',
     include: ['**/*.browser.test.ts', ...REPEATED],
     exclude: [
-      'packages/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
+      'packages/*/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
       // A page cannot set the header Origin.
-      'packages/http/test/origins.test.ts',
+      'packages/2-store/http/test/origins.test.ts',
     ],
-    globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
+    globalSetup: ['packages/1-multi-raft/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {
       enabled: true,
       headless: true,
@@ -165,7 +165,7 @@ const E2E: ProjectOptions = { testTimeout: 480_000, hookTimeout: 240_000, maxWor
 const e2e = processTests({
   ...E2E,
   name: 'e2e',
-  include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
+  include: ['{packages/*,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
   exclude: [SMOKE, ...LEFT_OUT, ...(isFull ? [] : ['**/*.full.test.*'])],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });

@@ -1,6 +1,6 @@
 // The API reference, from the doc comments of what `flotilla` and the scoped packages export. TypeDoc needs the
 // compiler API of TypeScript 6, which is why this folder has its own dependencies.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Application, Converter } from 'typedoc';
 import { ENTRY_POINTS, SCOPED_ENTRY_POINTS } from './entry-points.mjs';
@@ -72,5 +72,8 @@ async function writePages(names, options) {
 
 function sourceOf(entryPoint) {
   const [folder, file = 'index'] = entryPoint.replace('@flotilla/', '').split('/');
-  return join(repository, `packages/${folder}/src/${file}.ts`).replaceAll('\\', '/');
+  return join(repository, globSync(`packages/*/${folder}/src/${file}.ts`, { cwd: repository })[0]).replaceAll(
+    '\\',
+    '/',
+  );
 }

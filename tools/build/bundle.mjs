@@ -1,4 +1,4 @@
-// Joins the built library (packages/flotilla) and the built command (apps/server) in `dist`, so that users install a
+// Joins the built library (`flotilla`) and the built command (apps/server) in `dist`, so that users install a
 // single tarball or git URL. Runs in the root folder. The `dependencies` of the root package.json stay imports.
 // dist/*.js              the entry points; beside each its .cjs, .d.ts and .d.cts
 // dist/bin/flotilla.js   the command
@@ -15,7 +15,7 @@ const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
     ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'sqlite', 'testing', 'tokens'].map(
-      (name) => [name, `packages/flotilla/dist/${name}${extension}`],
+      (name) => [name, `packages/3-applications/flotilla/dist/${name}${extension}`],
     ),
   );
 /**
@@ -23,8 +23,8 @@ const entries = (extension) =>
  * to the user's runtime or bundler, by the `imports` of the root package.json.
  */
 const ENGINE_LOADERS = {
-  'chunks/load-engine': 'packages/sqlite-engine/dist/temporary/index.js',
-  'chunks/load-engine-browser': 'packages/sqlite-engine/dist/temporary/browser.js',
+  'chunks/load-engine': 'packages/3-applications/sqlite-engine/dist/temporary/index.js',
+  'chunks/load-engine-browser': 'packages/3-applications/sqlite-engine/dist/temporary/browser.js',
 };
 const engineByCondition = {
   name: 'engine-by-condition',

@@ -12,7 +12,7 @@ const FOLDER = 'flotilla-packages';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** The packages that users can install, by their names without the scope: { folder, manifest }. */
 const published = new Map(
-  globSync('{packages,apps}/*/package.json', { cwd: root })
+  globSync('{packages/*,apps}/*/package.json', { cwd: root })
     .map((path) => ({
       folder: join(root, dirname(path)),
       manifest: JSON.parse(readFileSync(join(root, path), 'utf8')),

@@ -6,14 +6,15 @@ import { dirname, resolve } from 'node:path';
 
 const FOLDER = '.nx/typecheck';
 
-const projects = globSync(['{packages,apps,tools,tools/proof}/*/tsconfig{,.test}.json', 'examples/tsconfig.json']).map(
-  (path) => {
-    const { extends: base, compilerOptions, include, exclude = [] } = JSON.parse(readFileSync(path, 'utf8'));
-    const absolute = (relative) => resolve(dirname(path), relative);
-    const options = JSON.stringify([absolute(base), compilerOptions]);
-    return { path: resolve(path), options, include: include.map(absolute), exclude: exclude.map(absolute) };
-  },
-);
+const projects = globSync([
+  '{packages/*,apps,tools,tools/proof}/*/tsconfig{,.test}.json',
+  'examples/tsconfig.json',
+]).map((path) => {
+  const { extends: base, compilerOptions, include, exclude = [] } = JSON.parse(readFileSync(path, 'utf8'));
+  const absolute = (relative) => resolve(dirname(path), relative);
+  const options = JSON.stringify([absolute(base), compilerOptions]);
+  return { path: resolve(path), options, include: include.map(absolute), exclude: exclude.map(absolute) };
+});
 
 mkdirSync(FOLDER, { recursive: true });
 for (const [number, alike] of [...Map.groupBy(projects, ({ options }) => options).values()].entries()) {

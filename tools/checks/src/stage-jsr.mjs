@@ -1,7 +1,7 @@
 // Prepares the packages for JSR: TypeScript sources that import each other by their real file names (`.ts`), and a
 // deno.json per package, generated from package.json.
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { exists, filesBelow, projects, read, root } from './workspace.mjs';
 
 /** Where to find the types of packages that do not contain their own. */
@@ -12,8 +12,8 @@ const FILES = { mutative: 'mutative/dist/mutative.cjs.development.js' };
 
 /** The threads of tenants run from one script, which the build makes. It takes the place of their sources. */
 const THREAD_SCRIPT = {
-  source: 'packages/sqlite-engine/src/threads/thread-source.ts',
-  built: 'packages/sqlite-engine/dist/threads/thread-source.js',
+  source: 'packages/3-applications/sqlite-engine/src/threads/thread-source.ts',
+  built: 'packages/3-applications/sqlite-engine/dist/threads/thread-source.js',
   replaces: /\/threads\/(thread-main|imported-module)\.ts$/,
 };
 
@@ -34,7 +34,7 @@ export function stageForJsr(target) {
 }
 
 function stage(target, { folder, name, manifest }) {
-  const short = folder.replace(/^packages\//, '');
+  const short = basename(folder);
   const place = join(target, short);
   for (const file of filesBelow(join(folder, 'src'), isPublished)) {
     const to = join(place, file.slice(folder.length + 1));

@@ -3,10 +3,10 @@
 import { posix } from 'node:path';
 
 const server = (...names) => names.map((name) => `apps/server/e2e/${name}.test.ts`);
-const library = (...names) => names.map((name) => `packages/flotilla/e2e/${name}.test.ts`);
+const library = (...names) => names.map((name) => `packages/3-applications/flotilla/e2e/${name}.test.ts`);
 const playground = (...names) => names.map((name) => `apps/playground/e2e/${name}.test.ts`);
 const checks = (...names) => names.map((name) => `tools/checks/test/${name}.test.mjs`);
-const SIMULATOR = 'packages/simulator/src/simulate.slow.test.ts';
+const SIMULATOR = 'packages/4-proof/simulator/src/simulate.slow.test.ts';
 
 /**
  * Changed paths, and the tests that they need besides those of their own package. The first row that matches counts.
@@ -15,41 +15,44 @@ export const TESTS_BY_PATH = [
   ['docs/{guide,reference}/**', [...checks('docs', 'install'), ...server('*-documented')]],
   ['{README.md,package.json,tools/build/**}', checks('docs', 'install', 'packages')],
   ['{docs/**,**/*.md}', checks('docs')],
-  ['packages/raft-core/**', [SIMULATOR, 'tools/proof/etcd-conformance/**']],
-  ['packages/{cluster,routing}/**', [SIMULATOR, ...server('members')]],
-  ['packages/{storage,storage-node}/**', ['tools/proof/crash-points/**', ...server('disk')]],
-  ['packages/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
-  ['packages/{client/src/machine,machine-format}/**', ['examples/booking/**']],
+  ['packages/1-multi-raft/raft-core/**', [SIMULATOR, 'tools/proof/etcd-conformance/**']],
+  ['packages/*/{cluster,routing}/**', [SIMULATOR, ...server('members')]],
+  ['packages/*/{storage,storage-node}/**', ['tools/proof/crash-points/**', ...server('disk')]],
+  ['packages/*/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
+  ['packages/*/{client/src/machine,machine-format}/**', ['examples/booking/**']],
   [
-    'packages/{backups,node/src/backups,node/src/restore,tenants/src/backup,client/src/backup}/**',
-    ['packages/flotilla/test/automatic-backups*', 'packages/simulator/src/subjects/database-subject*'],
+    'packages/*/{backups,node/src/backups,node/src/restore,tenants/src/backup,client/src/backup}/**',
+    [
+      'packages/3-applications/flotilla/test/automatic-backups*',
+      'packages/4-proof/simulator/src/subjects/database-subject*',
+    ],
   ],
-  ['packages/client/src/{presence,lock}/**', ['examples/rooms/**']],
+  ['packages/2-store/client/src/{presence,lock}/**', ['examples/rooms/**']],
   ['examples/{assistant,rooms}/**', checks('docs')],
-  ['packages/client/**', server('clients', 'locks')],
+  ['packages/2-store/client/**', server('clients', 'locks')],
   [
-    'packages/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
+    'packages/*/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
     [
       'tools/proof/crash-points/**',
-      'packages/sqlite/test/tenant*',
-      'packages/simulator/src/subjects/{tenant,deploy,database}-subject*',
-      'packages/flotilla/test/databases*',
+      'packages/3-applications/sqlite/test/tenant*',
+      'packages/4-proof/simulator/src/subjects/{tenant,deploy,database}-subject*',
+      'packages/3-applications/flotilla/test/databases*',
       'examples/tracker/**',
       'examples/rooms/{rooms,sync}.test.ts',
       ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
     ],
   ],
   [
-    'packages/{sqlite,sqlite-engine}/**',
+    'packages/*/{sqlite,sqlite-engine}/**',
     [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')],
   ],
-  ['packages/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
-  ['packages/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],
-  ['packages/{tabs,storage-browser,transport-message-port}/**', library('tabs')],
-  ['packages/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
-  ['packages/*quic*/**', [...server('quic'), 'examples/three-runtimes/**']],
-  ['packages/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
-  ['packages/console/**', [...playground('console'), ...library('console-data')]],
+  ['packages/*/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
+  ['packages/*/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],
+  ['packages/*/{tabs,storage-browser,transport-message-port}/**', library('tabs')],
+  ['packages/*/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
+  ['packages/*/*quic*/**', [...server('quic'), 'examples/three-runtimes/**']],
+  ['packages/2-store/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
+  ['packages/2-store/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],
   [
@@ -63,7 +66,7 @@ export const TESTS_BY_PATH = [
   ['{.ci,.github,tools/ci}/**', checks('ci')],
 ];
 
-const PACKAGE = /^(packages|apps|examples|tools\/proof)\/[^/]+\//;
+const PACKAGE = /^(packages\/[^/]+|apps|examples|tools\/proof)\/[^/]+\//;
 
 /** Chooses among the paths of the long `tests`. `uncovered` are the changed paths for which there is none. */
 export function testsFor(changed, tests) {

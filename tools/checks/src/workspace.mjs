@@ -1,5 +1,5 @@
 // Information about the workspace for the checks: packages, their package.json files, and all other files.
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -9,9 +9,9 @@ export const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(
 /** All projects in the given top-level folders: { folder, name, manifest }. */
 export function projects(tops = ['packages', 'apps', 'tools', 'tools/proof']) {
   return tops.flatMap((top) =>
-    readdirSync(join(root, top))
-      .map((entry) => join(top, entry))
-      .filter((folder) => exists(join(root, folder, 'package.json')))
+    globSync(top === 'packages' ? 'packages/*/*' : `${top}/*`, { cwd: root })
+      .toSorted()
+      .filter((folder) => statSync(join(root, folder)).isDirectory() && exists(join(root, folder, 'package.json')))
       .map((folder) => {
         const manifest = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
         return { folder, name: manifest.name, manifest };

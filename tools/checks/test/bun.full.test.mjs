@@ -7,7 +7,9 @@ import { run, start, untilPrinted } from '../src/processes.mjs';
 import { environment, projectWith } from '../src/user-computer.mjs';
 import { root } from '../src/workspace.mjs';
 
-const SUITES = ['node-files', 'open-node-storage'].map((name) => `./packages/storage-node/src/${name}.test.ts`);
+const SUITES = ['node-files', 'open-node-storage'].map(
+  (name) => `./packages/1-multi-raft/storage-node/src/${name}.test.ts`,
+);
 /** Prints the total that it finds, and then each total that the cluster has confirmed. */
 const MEMBER = `import { defineMachine, replicate } from 'flotilla';
 const [at, ...seeds] = process.argv.slice(2);

@@ -22,7 +22,7 @@ const placesOf = (pattern, lines) => lines.filter(({ text }) => pattern.test(tex
 const deterministic = linesOf(
   sources
     .filter((path) =>
-      /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node|console|node\/src\/certificates)\/)[^/]+\/src\//.test(
+      /^packages\/[^/]+\/(?!(runtime|quic-transport-ponyfill|storage-node|console|node\/src\/certificates)\/)[^/]+\/src\//.test(
         path,
       ),
     )

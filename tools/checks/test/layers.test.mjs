@@ -28,7 +28,7 @@ const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
 
 /** The code that may import modules of Node. */
 const RUNTIME_BOUND =
-  /^packages\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|node|sqlite|flotilla|linearizability\/src\/main\.ts$)/;
+  /^packages\/[^/]+\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|node|sqlite|flotilla|linearizability\/src\/main\.ts$)/;
 
 const isProduct = (path) => /\/src\/.*\.tsx?$/.test(path) && !/\.test\.ts$|\/testdata\//.test(path);
 
@@ -115,7 +115,7 @@ test('installing the client brings no code of a server, and the protocol no tran
 });
 
 test('the single database is loaded only on demand', () => {
-  const isSingle = (path) => path.startsWith('packages/sqlite/src/single/');
+  const isSingle = (path) => path.startsWith('packages/3-applications/sqlite/src/deprecated-single-database/');
   const found = imports.filter(({ file, target }) => isSingle(target) && !isSingle(file));
   expect(found.map(({ file, isDynamic }) => [posix.basename(file), isDynamic]).toSorted()).toEqual([
     ['in-memory.ts', true],
@@ -124,8 +124,10 @@ test('the single database is loaded only on demand', () => {
 });
 
 test('only the files that assemble machines import the code of cluster level 3', () => {
-  const isLegacy = (path) => path.startsWith('packages/machine/src/legacy/');
-  const found = importsOf('packages/machine/src/').filter(({ file, target }) => isLegacy(target) && !isLegacy(file));
+  const isLegacy = (path) => path.startsWith('packages/3-applications/machine/src/legacy/');
+  const found = importsOf('packages/3-applications/machine/src/').filter(
+    ({ file, target }) => isLegacy(target) && !isLegacy(file),
+  );
   expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
     'call-dispatcher.ts',
     'instances.ts',
@@ -134,8 +136,10 @@ test('only the files that assemble machines import the code of cluster level 3',
 });
 
 test.each(['host', 'standalone', 'control-plane'])('cluster/src/%s imports only itself and the host', (name) => {
-  const outside = new RegExp(`^packages/cluster/src/(?!host/|${name}/)`);
-  expect(importsOf(`packages/cluster/src/${name}/`).filter(({ target }) => outside.test(target))).toEqual([]);
+  const outside = new RegExp(`^packages/1-multi-raft/cluster/src/(?!host/|${name}/)`);
+  expect(importsOf(`packages/1-multi-raft/cluster/src/${name}/`).filter(({ target }) => outside.test(target))).toEqual(
+    [],
+  );
 });
 
 /** The folders and files at the top of the host. Each imports only earlier ones. */
@@ -186,7 +190,7 @@ test.each([
   ['host', HOST_ORDER],
   ['control-plane', CONTROL_PLANE_ORDER],
 ])('the folders of the %s import only earlier ones', (name, order) => {
-  const top = `packages/cluster/src/${name}/`;
+  const top = `packages/1-multi-raft/cluster/src/${name}/`;
   const rank = (path) => order.indexOf(path.slice(top.length).split(/[/.]/)[0]);
   const inner = importsOf(top).filter(({ target }) => target.startsWith(top));
   expect(inner.filter(({ file, target }) => rank(target) === -1 || rank(target) > rank(file))).toEqual([]);

@@ -16,7 +16,7 @@ const [pack, withNpm, withPnpm, withDeno] = commands(read('docs/guide/install.md
   ({ code }) => code,
 );
 const [core, cluster] = programs(read('docs/guide/packages.md'));
-const firstExampleOf = (name) => programs(read(`packages/${name}/README.md`))[0];
+const firstExampleOf = (name) => programs(read(`node_modules/@flotilla/${name}/README.md`))[0];
 const EXAMPLES = [core, cluster, ...['routing', 'transport-ws', 'storage-node'].map(firstExampleOf)];
 const QUIC = firstExampleOf('transport-quic');
 const QUIC_LIBRARY = `@currentspace/http3@${inject('flotilla').manifest.peerDependencies['@currentspace/http3']}`;

@@ -25,7 +25,7 @@ export async function buildIn(clone: string): Promise<Build> {
   const folder = resolve(clone);
   const files = ['client/dist/index.js', 'runtime/dist/system.js', 'transport-ws/dist/index.js'];
   const loaded = await Promise.all(
-    files.map((file): Promise<object> => import(pathToFileURL(join(folder, 'packages', file)).href)),
+    files.map((file): Promise<object> => import(pathToFileURL(join(folder, 'node_modules/@flotilla', file)).href)),
   );
   return {
     program: join(folder, 'apps/server/bin/flotilla.js'),

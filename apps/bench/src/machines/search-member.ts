@@ -2,8 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
 import { startKvNode } from '@flotilla/kv/endpoint';
-import { defineMachine } from '@flotilla/machine';
-import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { defineMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { webSocketTransport } from '@flotilla/transport-ws';

@@ -1,8 +1,7 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { FlotillaClient } from '@flotilla/client';
-import { callerOf } from '@flotilla/client/internal';
+import { callerOf, type FlotillaClient } from '@flotilla/client/internal';
 import { program } from '@flotilla/fleet';
 import { elapsedMs, type Load, medianOf, runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';

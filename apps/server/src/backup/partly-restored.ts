@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 
 /** The error of a restore that has failed after some of its writes. @param state Says how far it has come */
 export function partlyRestored(cause: unknown, state: string): FlotillaError {

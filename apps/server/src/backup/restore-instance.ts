@@ -1,11 +1,8 @@
 // Replaces an instance by writing its keys, under a hold as an import does. See docs/internals/backups.md.
 import { concat } from '@flotilla/bytes';
-import { exists, type FlotillaClient, op, type TxnOpSpec } from '@flotilla/client';
-import { whenIndexed } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { aborted, toFlotillaError } from '@flotilla/errors/internal';
-import type { RestoreReport } from '@flotilla/machine';
-import { type Put, restoredTimers, restoreReportOf } from '@flotilla/machine/internal';
+import { exists, type FlotillaClient, op, type TxnOpSpec, whenIndexed } from '@flotilla/client/internal';
+import { aborted, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
+import { type Put, restoredTimers, type RestoreReport, restoreReportOf } from '@flotilla/machine/internal';
 import {
   AWAITED_PREFIX,
   decodeHead,

@@ -1,7 +1,6 @@
 // Makes the keys under a prefix of a running cluster equal to those of a backup.
 import { equals } from '@flotilla/bytes';
-import { compare, type Keyspace, type KeyValuePair, op } from '@flotilla/client';
-import { scanWithTtl } from '@flotilla/client/internal';
+import { compare, type Keyspace, type KeyValuePair, op, scanWithTtl } from '@flotilla/client/internal';
 import { invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
 import {
   DIRECTORY_KEYSPACE,

@@ -1,8 +1,7 @@
 // Replaces many tenants by those of a backup. Each is replaced in one step, and a failure of one stops no other.
 import { tmpdir } from 'node:os';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration } from '@flotilla/machine';
 import {
   type CopiedIn,

@@ -1,7 +1,6 @@
 // Which tenants a restore is for.
 import type { FlotillaClient } from '@flotilla/client';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { openError } from '@flotilla/node/internal';
 import { readTextFile } from '@flotilla/storage-node/internal';
 import { checkTenantKey } from '@flotilla/tenants/internal';

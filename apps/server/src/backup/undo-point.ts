@@ -1,7 +1,6 @@
 // A restore loses the writes since its backup. So commands take a point first, to which the operator can return.
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
-import { isFlotillaError } from '@flotilla/errors';
-import { aborted, reasonOf } from '@flotilla/errors/internal';
+import { aborted, isFlotillaError, reasonOf } from '@flotilla/errors/internal';
 import { reportsOf } from '@flotilla/node/internal/health';
 import { takeUndoPoint } from '@flotilla/node/internal/server';
 import type { ConnectionOptions } from '../cli/command-options.js';

@@ -1,7 +1,6 @@
 import { link, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { readPemFile } from '@flotilla/node/internal';
 import { makeFolders, openFile } from '@flotilla/storage-node/internal';
 

@@ -1,5 +1,4 @@
-import type { GroupSummary } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type GroupSummary } from '@flotilla/client/internal';
 import { clusterHealth, failures, idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';

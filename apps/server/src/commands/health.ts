@@ -1,6 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { type FlotillaAdmin, groupsOf, type NodeReport } from '@flotilla/client/internal';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isMissingPermission, parseHttpAddress, printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';

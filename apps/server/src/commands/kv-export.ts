@@ -1,5 +1,4 @@
-import type { ExportCounts, FlotillaClient } from '@flotilla/client';
-import { keyspaceNames } from '@flotilla/client/internal';
+import { type ExportCounts, type FlotillaClient, keyspaceNames } from '@flotilla/client/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
 import { interruption, withKeyspace } from '../cli/connection.js';

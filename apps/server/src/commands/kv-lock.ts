@@ -1,5 +1,4 @@
-import type { Keyspace, WriteOptions } from '@flotilla/client';
-import { borrowLock } from '@flotilla/client/internal';
+import { borrowLock, type Keyspace, type WriteOptions } from '@flotilla/client/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
 import { withKeyspace } from '../cli/connection.js';

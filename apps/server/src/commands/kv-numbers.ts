@@ -1,7 +1,5 @@
-import { op } from '@flotilla/client';
-import { exactNumber } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { exactNumber, op } from '@flotilla/client/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
 import { line } from '../output/print.js';
 import { ttlOf, type TtlOptions, withTtlOption } from './kv-expiry.js';

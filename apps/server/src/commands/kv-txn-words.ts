@@ -1,7 +1,6 @@
 import { compare, type CompareSpec, exists, missing, op, type Relation, type TxnOpSpec } from '@flotilla/client';
 import { exactNumber } from '@flotilla/client/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { parseTtl } from './kv-expiry.js';
 import { parseOperand } from './kv-numbers.js';
 import { bytesArgument, type BytesOptions } from './kv-options.js';

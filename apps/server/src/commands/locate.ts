@@ -1,8 +1,6 @@
-import type { FlotillaClient, GroupSummary } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { type FlotillaClient, groupsOf, type GroupSummary } from '@flotilla/client/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { KEY_BYTES_MAX } from '@flotilla/protocol';
-import { checkKeyspace, groupOfKeyspace } from '@flotilla/protocol/internal';
+import { checkKeyspace, groupOfKeyspace, KEY_BYTES_MAX } from '@flotilla/protocol/internal';
 import { idAndName, nodeNames } from '@flotilla/node/internal/health';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Command } from 'commander';

@@ -1,5 +1,4 @@
-import type { Keyspace } from '@flotilla/client';
-import { readLockNames } from '@flotilla/client/internal';
+import { type Keyspace, readLockNames } from '@flotilla/client/internal';
 import type { Command } from 'commander';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
 import { withKeyspace } from '../cli/connection.js';

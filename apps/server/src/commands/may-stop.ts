@@ -1,5 +1,4 @@
-import type { NodeAnswer } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import {
   endangeredGroups,

@@ -1,5 +1,4 @@
-import type { GroupSummary, NodeAnswer } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/internal';
 import { printable } from '@flotilla/node/internal';
 import {
   type BackupStanding,

@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
-import type { FlotillaClient } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { type FlotillaClient, groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { printable } from '@flotilla/node/internal';
 import { idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';

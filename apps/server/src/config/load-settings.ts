@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { closest } from 'fastest-levenshtein';
 import { readConfigFile } from './read-config-file.js';

@@ -4,8 +4,8 @@ import {
   type ConfigSetting,
   type ConfigSettingKind,
   type ConfigSettings,
-} from '@flotilla/cluster';
-import { isSetting } from '@flotilla/cluster/internal';
+  isSetting,
+} from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Setting, SettingKind, SettingValue } from './setting.js';
 

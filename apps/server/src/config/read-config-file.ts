@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { readTextFile } from '@flotilla/node/internal';
 import { type DocumentNode, evaluate, parse } from '@humanwhocodes/momoa';
 

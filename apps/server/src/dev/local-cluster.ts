@@ -1,8 +1,7 @@
 import { access, rename, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { FlotillaError } from '@flotilla/errors';
-import { addressInUse } from '@flotilla/errors/internal';
+import { addressInUse, FlotillaError } from '@flotilla/errors/internal';
 import { bindError } from '@flotilla/node/internal';
 import type { ServerStatus } from '@flotilla/node/internal/server';
 import { makeFolders } from '@flotilla/storage-node/internal';

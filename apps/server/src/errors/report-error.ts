@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
 import { ConditionFailed, ExitCode, exitCodeOf, NotFound, WithExitCode } from './exit-code.js';

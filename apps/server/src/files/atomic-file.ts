@@ -1,7 +1,6 @@
 import { type FileHandle, link, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { nodeFiles } from '@flotilla/storage-node';
 import { openFile, storageError } from '@flotilla/storage-node/internal';
 

@@ -1,7 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Keyspace, Lock } from '@flotilla/client';
-import type { FlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { type FlotillaError, timedOut } from '@flotilla/errors/internal';
 import { WithExitCode } from '../errors/exit-code.js';
 import type { HoldOptions } from './hold-options.js';
 

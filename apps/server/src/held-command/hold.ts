@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import type { Keyspace, Lock } from '@flotilla/client';
-import { describeLock } from '@flotilla/client/internal';
+import { describeLock, type Keyspace, type Lock } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { interruption, withKeyspace } from '../cli/connection.js';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';

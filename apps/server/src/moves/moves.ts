@@ -1,5 +1,4 @@
-import type { MoveReport, NodeAnswer, NodeReport } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client/internal';
 import { latestReport, reportsOf } from '@flotilla/node/internal/health';
 
 /** The latest report among the nodes that report moves; those of earlier releases do not. */

@@ -1,5 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { type FlotillaClient, groupsOf } from '@flotilla/client/internal';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { interruption } from '../cli/connection.js';

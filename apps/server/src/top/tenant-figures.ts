@@ -1,7 +1,5 @@
-import type { FlotillaClient, GroupSummary, NodeAnswer } from '@flotilla/client';
-import { callerOf, groupsOf } from '@flotilla/client/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { callerOf, type FlotillaClient, groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { withoutRemoved } from '@flotilla/node/internal/health';
 import type { TopTenantReport, TopTenantsQuestion } from '@flotilla/protocol/internal';
 

@@ -1,7 +1,5 @@
-import type { FlotillaClient, NodeAnswer, VshardReport } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaClient, groupsOf, type NodeAnswer, type VshardReport } from '@flotilla/client/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { tenantTotals, withoutRemoved } from '@flotilla/node/internal/health';
 import { delay, type Runtime } from '@flotilla/runtime';
 

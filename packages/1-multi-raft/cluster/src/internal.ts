@@ -74,3 +74,5 @@ export { decodeResultErasure, encodeResultErasure } from './host/session/result-
 export { Semaphore } from './host/async/task-queues.js';
 export { storedClusterLevel } from './control-plane/bootstrap/node-catalog.js';
 export type { ProgramNeeds } from './control-plane/node/program-checks.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

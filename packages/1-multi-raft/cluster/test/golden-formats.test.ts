@@ -1,8 +1,6 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
-import { toHex } from '@flotilla/bytes';
-import { type Codec, decode, encode, fromHex } from '@flotilla/bytes/internal';
-import { initialRoutingTable } from '@flotilla/routing';
-import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
+import { type Codec, decode, encode, fromHex, toHex } from '@flotilla/bytes/internal';
+import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY, initialRoutingTable } from '@flotilla/routing/internal';
 import type { Catalog } from '@flotilla/storage';
 import { expect, test } from 'vitest';
 import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-request.js';

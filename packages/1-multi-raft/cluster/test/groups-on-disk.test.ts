@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import { type ComputerOptions, TestCluster, TestNode } from '../../../4-proof/testing/test/test-cluster.js';
 import { ClusterNode, MultiRaft, type MultiRaftOptions, SessionStateMachine } from '../src/index.js';

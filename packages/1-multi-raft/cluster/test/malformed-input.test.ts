@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter, MalformedBytes, utf8Encode } from '@flotilla/bytes';
-import type { Codec } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter, type Codec, MalformedBytes, utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
 import fc from 'fast-check';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import type { MultiRaft } from '../src/index.js';
 import { BUSY_SENDS, SEND_DELAY_MS } from '../src/host/raft-loop/delayed-send.js';

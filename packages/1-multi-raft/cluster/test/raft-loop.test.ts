@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
 import { describe, expect, test, vi } from 'vitest';
 import { change, numbered, proposeAll } from './world/proposals.js';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';

@@ -1,5 +1,4 @@
-import { initialRoutingTable } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing/internal';
 import { targetsOf } from '../src/control-plane/metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../src/control-plane/metadata/metadata-state.js';
 

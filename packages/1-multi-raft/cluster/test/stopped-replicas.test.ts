@@ -1,6 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import { Members, policy } from './world/disk-members.js';
 import { RaftNodes } from './world/raft-nodes.js';

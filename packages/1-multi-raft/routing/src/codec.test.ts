@@ -1,5 +1,4 @@
-import { toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -84,3 +84,5 @@ export {
 export { uniformVshardMap } from './vshard/vshard.js';
 export { isSpiffeId, SPIFFE_ID_BYTES_MAX } from './topology/spiffe-id.js';
 export { CORDON_DURATION } from './topology/cordon-duration.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { isError, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, isError, toFlotillaError } from '@flotilla/errors/internal';
 
 const PERMISSIONS = 'Give this user access to it, and to the folders above it';
 const DESCRIPTORS = 'Raise the limit on open files (ulimit -n)';

@@ -1,5 +1,4 @@
-import type { Rule } from '@flotilla/errors';
-import { oneOf } from '@flotilla/errors/internal';
+import { oneOf, type Rule } from '@flotilla/errors/internal';
 
 /**
  * The failure that completed writes survive: `power` a power cut, `process` only the death of the process, `none`

@@ -1,6 +1,5 @@
 // The bytes that earlier releases store. Never change them: a new version of a format gets a new row.
-import { toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { fromHex, toHex } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { decodeCatalog, encodeCatalog } from '../src/catalog/catalog-format.js';
 import { decodeSegmentHeader, encodeSegmentHeader, type SegmentHeader } from '../src/segmented-log/segment-header.js';

@@ -1,6 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import type { Runtime } from '@flotilla/runtime';
-import { microtask } from '@flotilla/runtime/internal';
+import { microtask, type Runtime } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, transportClosed } from '@flotilla/transport/internal/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { addressInUse, unreachable } from '@flotilla/errors/internal';
+import { addressInUse, type FlotillaError, unreachable } from '@flotilla/errors/internal';
 import type { PortLike } from './port.js';
 
 /** A name with a listener. */

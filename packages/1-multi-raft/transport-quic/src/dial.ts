@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { unreachable } from '@flotilla/errors/internal';
+import { type FlotillaError, unreachable } from '@flotilla/errors/internal';
 import {
   connect,
   type ConnectOptions,

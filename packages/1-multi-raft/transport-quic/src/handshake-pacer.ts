@@ -3,8 +3,7 @@
 // (web_transport_throttle_context.cc). A closed port fails at once, so a page can afford only about ten attempts in an
 // outage. Their timing is decided here, for all transports of the page together.
 import { unreachable } from '@flotilla/errors/internal';
-import { onAbort, type Runtime, type Timer } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, onAbort, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import { abortError } from '@flotilla/transport/internal/multiplex';
 import { dialError } from './session-errors.js';
 

@@ -1,7 +1,7 @@
-import type { FlotillaError } from '@flotilla/errors';
 import {
   awaitsRenewal,
   connectionClosed,
+  type FlotillaError,
   isError,
   toFlotillaError,
   unauthorized,

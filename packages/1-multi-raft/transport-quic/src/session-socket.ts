@@ -1,6 +1,5 @@
 import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import { microtask } from '@flotilla/runtime/internal';
+import { microtask, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import type {
   MessageChannel,

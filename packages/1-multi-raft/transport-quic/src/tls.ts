@@ -1,7 +1,6 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
-import type { TlsIdentity } from '@flotilla/transport';
-import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
+import { NODE_CERTIFICATE_NAME, type TlsIdentity } from '@flotilla/transport/internal';
 import { checkCredentials } from '@flotilla/transport/internal/multiplex';
 import type { QuicTls } from './options.js';
 

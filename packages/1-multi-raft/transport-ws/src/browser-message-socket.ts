@@ -1,6 +1,5 @@
 import { isArrayBuffer } from '@flotilla/errors/internal';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import { microtask } from '@flotilla/runtime/internal';
+import { microtask, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { isLoopbackAddress, type Connection, type PeerProof } from '@flotilla/transport';
 import type { DialOptions, MessageSocket } from '@flotilla/transport/multiplex';

@@ -1,6 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig, unreachable } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { requirePlainAllowed, type WebSocketAddress } from './address.js';
 import type { CheckedOptions, ResolvedAddress } from './options.js';

@@ -19,3 +19,5 @@ export { WAITED_FOR_BYTES } from './multiplex/message-socket.js';
 export { Queue } from './multiplex/queue.js';
 export { transportMetrics } from './observe.js';
 export { ANONYMOUS_BYTES_MAX } from './multiplex/probation.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

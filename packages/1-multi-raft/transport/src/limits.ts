@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import type { TransportLimits } from './transport.js';
 
 const MIB = 1024 * 1024;

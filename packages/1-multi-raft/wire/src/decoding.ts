@@ -1,7 +1,5 @@
-import { ByteReader, MalformedBytes } from '@flotilla/bytes';
-import { type Codec, versioned } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
+import { ByteReader, type Codec, MalformedBytes, versioned } from '@flotilla/bytes/internal';
+import { type FlotillaError, incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 
 /** Reads all of `bytes`. @throws {FlotillaError} MalformedFrame if the bytes are not a valid `what` */
 export function decodeAll<T>(what: string, bytes: Uint8Array, read: (reader: ByteReader) => T): T {

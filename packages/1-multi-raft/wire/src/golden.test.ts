@@ -1,5 +1,4 @@
-import { toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { fromHex, toHex } from '@flotilla/bytes/internal';
 import type { Message, MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import {

@@ -19,3 +19,5 @@ export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
 export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';
 export { CallerSession, type SharedSessionName } from './session-envelope/caller-session.js';
 export { ANY_VSHARD, EXPIRED_SESSIONS, SESSION_GENERATION_MS } from './session-envelope/session-envelope.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

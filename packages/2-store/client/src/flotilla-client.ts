@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { check, keepFromProxies } from '@flotilla/errors/internal';
+import { check, type FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { routedGroups } from '@flotilla/routing/internal';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';

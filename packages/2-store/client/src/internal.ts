@@ -34,3 +34,5 @@ export type { TokenSource } from './client-options.js';
 export type { NumberLike } from './data/results.js';
 export type { Change } from './data/update.js';
 export type { LockCallback } from './lock/lock-api.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { accessOf } from '@flotilla/cluster/internal';
+import { accessOf, type ClusterNode } from '@flotilla/cluster/internal';
 import { expect, test } from 'vitest';
 import { RealCluster } from './real-cluster.js';
 

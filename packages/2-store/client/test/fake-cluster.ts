@@ -1,6 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
-import type { WatchMessage } from '@flotilla/protocol';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import {
   type ClientMessage,
   decodeLaneRequest,
@@ -11,9 +9,9 @@ import {
   type LaneRequest,
   readClientFrame,
   ServerFrameWriter,
+  type WatchMessage,
 } from '@flotilla/protocol/internal';
-import { type ClusterTopology, vshardOfKey } from '@flotilla/routing';
-import { createRoutingTable, uniformVshardMap } from '@flotilla/routing/internal';
+import { type ClusterTopology, createRoutingTable, uniformVshardMap, vshardOfKey } from '@flotilla/routing/internal';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, Transport } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';

@@ -1,5 +1,4 @@
-import { keyspaceOfGroup } from '@flotilla/protocol';
-import { readStoredPairs, type StoredPair } from '@flotilla/protocol/internal';
+import { keyspaceOfGroup, readStoredPairs, type StoredPair } from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';

@@ -1,5 +1,4 @@
-import { encodeHello, decodeHello } from '@flotilla/wire';
-import { ClientCapability } from '@flotilla/wire/internal';
+import { ClientCapability, decodeHello, encodeHello } from '@flotilla/wire/internal';
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { delay } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';

@@ -1,5 +1,4 @@
-import type { CallOptions, FlotillaClient } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
+import { type CallOptions, coreOf, type FlotillaClient } from '@flotilla/client/internal';
 import { accessOf } from '@flotilla/cluster/internal';
 import { callsOnce } from '@flotilla/idempotency/internal';
 import { tokenVerifier } from '@flotilla/tokens/internal';

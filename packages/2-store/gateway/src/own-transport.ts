@@ -4,8 +4,7 @@ import { connectionClosed, invalidArgument } from '@flotilla/errors/internal';
 import type { KvEndpoint } from '@flotilla/kv/endpoint';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import type { CloseReason, Connection, ConnectionEvents, RemoteIdentity, Transport } from '@flotilla/transport';
-import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
-import { FeatureLevel, levelCapabilities } from '@flotilla/wire/internal';
+import { encodeHello, FeatureLevel, levelCapabilities, WIRE_VERSIONS } from '@flotilla/wire/internal';
 
 const RESOLVED = Promise.resolve();
 const NEVER = new AbortController().signal;

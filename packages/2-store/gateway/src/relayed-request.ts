@@ -1,6 +1,5 @@
 import type { ClusterView, LinkRequest, NodeLink } from '@flotilla/client/internal';
-import { FlotillaError, type Outcome } from '@flotilla/errors';
-import { aborted } from '@flotilla/errors/internal';
+import { aborted, FlotillaError, type Outcome } from '@flotilla/errors/internal';
 import type { Requester } from '@flotilla/kv/internal/endpoint';
 import { type ClientFrameWriter, encodeCommand } from '@flotilla/protocol';
 import { decodeCommand, type ProposeMessage, type ReadMessage, refusalOf } from '@flotilla/protocol/internal';

@@ -1,7 +1,6 @@
 import { type ClusterView, coreOf, readMerged } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { overloaded, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import { type ConnectionRelay, type Relay, type Requester, type SendBuffer } from '@flotilla/kv/internal/endpoint';
 import type { ProposeMessage, ReadMessage } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';

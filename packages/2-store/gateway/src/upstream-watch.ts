@@ -1,8 +1,7 @@
 import { ByteWriter, toHex } from '@flotilla/bytes';
 import type { ClusterView, LinkWatch, NodeLink, WatchReply } from '@flotilla/client/internal';
 import type { FlotillaError } from '@flotilla/errors';
-import type { WatchEvent, WatchMessage } from '@flotilla/protocol';
-import { withoutMachines, writeWatchEvent } from '@flotilla/protocol/internal';
+import { type WatchEvent, type WatchMessage, withoutMachines, writeWatchEvent } from '@flotilla/protocol/internal';
 import { type Hop, hopFailed, learnFrom, linkFor } from './hop.js';
 import type { UpstreamBundles, UpstreamWay } from './upstream-bundle.js';
 

@@ -1,5 +1,4 @@
-import { op } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
+import { coreOf, op } from '@flotilla/client/internal';
 import type { Grant } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import { OneAddress } from './one-address.js';

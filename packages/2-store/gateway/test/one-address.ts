@@ -1,8 +1,7 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
 import type { KvNodeOptions } from '@flotilla/kv/endpoint';
-import type { Grant } from '@flotilla/protocol';
-import { DEFAULT_SUBJECT_LIMITS, type VerifiedToken } from '@flotilla/protocol/internal';
+import { DEFAULT_SUBJECT_LIMITS, type Grant, type VerifiedToken } from '@flotilla/protocol/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';

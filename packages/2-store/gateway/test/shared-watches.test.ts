@@ -1,5 +1,4 @@
-import { op } from '@flotilla/client';
-import { inScope } from '@flotilla/client/internal';
+import { inScope, op } from '@flotilla/client/internal';
 import { expect, test } from 'vitest';
 import { OneAddress, valuesOf } from './one-address.js';
 

@@ -1,5 +1,4 @@
-import type { FlotillaClient, Lock } from '@flotilla/client';
-import { inScope, type SessionClaim } from '@flotilla/client/internal';
+import { type FlotillaClient, inScope, type Lock, type SessionClaim } from '@flotilla/client/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { IdempotencyKeys } from '@flotilla/idempotency/internal';
 import type { EndpointAccess } from '@flotilla/kv/internal/endpoint';

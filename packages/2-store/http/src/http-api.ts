@@ -1,6 +1,5 @@
 import { concat, utf8Encode } from '@flotilla/bytes';
-import type { FlotillaClient } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
+import { coreOf, type FlotillaClient } from '@flotilla/client/internal';
 import { checkOptionNames, checkOptions, FUNCTION, LIST, oneOf, type Rules } from '@flotilla/errors/internal';
 import { type AccessSources, EndpointAccess } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';

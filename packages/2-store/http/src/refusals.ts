@@ -1,5 +1,4 @@
-import { type ErrorCode, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { type ErrorCode, isFlotillaError, type Outcome, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { BODY_MS, jsonReply, type Reply } from './exchange.js';
 
 /** An error with a status of its own. Some have a code that only HTTP needs, since the client returns a value there. */

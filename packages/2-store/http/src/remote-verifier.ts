@@ -1,6 +1,5 @@
 import type { ClientParts } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import {
   decodeJsonReply,
   encodeTokenRequest,

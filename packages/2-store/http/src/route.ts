@@ -1,5 +1,4 @@
-import type { KeySelector, Keyspace, Lock } from '@flotilla/client';
-import { roundedNumbersIn } from '@flotilla/client/internal';
+import { type KeySelector, type Keyspace, type Lock, roundedNumbersIn } from '@flotilla/client/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { ClusterLevel } from '@flotilla/idempotency/internal';
 import type { ApiRequest, Reply } from './exchange.js';

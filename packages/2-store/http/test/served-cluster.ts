@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { FlotillaClient } from '@flotilla/client';
-import type { SubjectLimits } from '@flotilla/protocol';
-import { DEFAULT_SUBJECT_LIMITS, type VerifiedToken } from '@flotilla/protocol/internal';
+import { DEFAULT_SUBJECT_LIMITS, type SubjectLimits, type VerifiedToken } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { vi } from 'vitest';
 import { RealCluster } from '../../client/test/real-cluster.js';

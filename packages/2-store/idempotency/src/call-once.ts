@@ -1,8 +1,6 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { coreOf, inScope } from '@flotilla/client/internal';
+import { coreOf, type FlotillaClient, inScope } from '@flotilla/client/internal';
 import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, withOutcome } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import type { CallOnce } from '@flotilla/kv/internal/endpoint';
 import { isRefusal, throwIfRefused } from '@flotilla/machine-format/internal';
 import { digestOfCall } from './digests.js';

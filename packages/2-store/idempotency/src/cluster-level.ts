@@ -1,5 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { callerOf } from '@flotilla/client/internal';
+import { callerOf, type FlotillaClient } from '@flotilla/client/internal';
 
 /** The cluster's level. It never falls, so a server is asked only while it is too low. */
 export class ClusterLevel {

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, timedOut } from '@flotilla/errors/internal';
 import { DIRECTORY_KEYSPACE, FeatureLevel } from '@flotilla/protocol/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { ClusterLevel } from './cluster-level.js';

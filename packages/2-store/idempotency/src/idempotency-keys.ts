@@ -1,5 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { type Caller, coreOf } from '@flotilla/client/internal';
+import { type Caller, coreOf, type FlotillaClient } from '@flotilla/client/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { ClusterLevel } from './cluster-level.js';

@@ -1,5 +1,4 @@
-import { ByteReader } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { ByteReader, fromHex } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { isEndlessCall } from '@flotilla/machine-format/internal';

@@ -1,7 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
-import type { FlotillaClient } from '@flotilla/client';
-import { type Caller, keyDestination } from '@flotilla/client/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { type Caller, type FlotillaClient, keyDestination } from '@flotilla/client/internal';
 import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol';
 
 /** How long a key is remembered after its first use, in ms. */

@@ -1,6 +1,5 @@
 import { ByteWriter } from '@flotilla/bytes';
-import { encodeCommand, putOperation } from '@flotilla/protocol';
-import { decodeExportPage } from '@flotilla/protocol/internal';
+import { decodeExportPage, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

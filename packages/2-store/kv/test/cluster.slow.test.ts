@@ -4,12 +4,12 @@ import {
   type CommandAnswer,
   type Consistency,
   encodeCommand,
+  GROUP_WIDE_VSHARD,
   putOperation,
   type RangeAnswer,
   rangeOperation,
   type ServerMessage,
-} from '@flotilla/protocol';
-import { GROUP_WIDE_VSHARD } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';

@@ -8,8 +8,7 @@ import type {
   SweepReport,
 } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
-import type { RoutingTable } from '@flotilla/routing';
-import { createRoutingTable, EMPTY_TOPOLOGY, uniformVshardMap } from '@flotilla/routing/internal';
+import { createRoutingTable, EMPTY_TOPOLOGY, type RoutingTable, uniformVshardMap } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
 import { decodeSessionEnvelope } from '@flotilla/wire';

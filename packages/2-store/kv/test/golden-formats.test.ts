@@ -3,13 +3,13 @@ import { ByteWriter, toHex, utf8Encode } from '@flotilla/bytes';
 import { type Codec, decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
 import * as protocol from '@flotilla/protocol';
 import * as internal from '@flotilla/protocol/internal';
-import { VSHARD_COUNT } from '@flotilla/routing';
 import {
   decodeRoutingTable,
   EMPTY_ROUTING_TABLE,
   EMPTY_TOPOLOGY,
   encodeRoutingTable,
   SPLIT,
+  VSHARD_COUNT,
 } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { CHECK_GROUPS, CONFIRM_MOMENT, PAUSE_WRITES } from '../src/backup/moment-requests.js';

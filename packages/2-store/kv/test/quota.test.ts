@@ -1,5 +1,4 @@
-import { ALL_KEYS, type Command, encodeCommand, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation } from '@flotilla/protocol/internal';
+import { ALL_KEYS, type Command, deleteRangeOperation, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { KvWorld } from './kv-world.js';

@@ -1,7 +1,6 @@
 import { ByteReader, type ByteWriter, concat } from '@flotilla/bytes';
 import { blob, flag, list, prefixed, struct, u8, union, varint } from '@flotilla/bytes/internal';
-import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
-import { ENCODED_ERROR_BYTES_MAX } from '@flotilla/errors/internal';
+import { decodeError, ENCODED_ERROR_BYTES_MAX, encodeError, type FlotillaError } from '@flotilla/errors/internal';
 import { encodeWith, malformedAsFrame } from './command-codec.js';
 import type { LeaseState } from './lease-operation.js';
 import { TXN_OPERATIONS_MAX } from './limits.js';

@@ -16,8 +16,7 @@ import {
   varint,
   withoutZeroRuns,
 } from '@flotilla/bytes/internal';
-import { type KeyspaceMove, VSHARD_COUNT } from '@flotilla/routing';
-import { KEYSPACE_MOVES } from '@flotilla/routing/internal';
+import { KEYSPACE_MOVES, type KeyspaceMove, VSHARD_COUNT } from '@flotilla/routing/internal';
 import { QUALIFIED_KEY } from './qualified-keys.js';
 
 /*

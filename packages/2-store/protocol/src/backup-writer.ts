@@ -1,5 +1,4 @@
-import { ByteWriter, concat, crc32c } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
+import { ByteWriter, concat, crc32c, encode } from '@flotilla/bytes/internal';
 import {
   BACKUP_VERSION,
   type BackupHead,

@@ -1,6 +1,5 @@
 // The body of a call or a query to a typed machine. It is here because the rights of a token depend on it.
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { decodeCommand, encodeWith } from './command-codec.js';
 import type { Command, Listing } from './operation.js';

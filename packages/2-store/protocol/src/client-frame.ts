@@ -1,5 +1,4 @@
-import type { ByteReader } from '@flotilla/bytes';
-import { struct, varint } from '@flotilla/bytes/internal';
+import { type ByteReader, struct, varint } from '@flotilla/bytes/internal';
 import { GROUP_READS, groupList, type GroupRead } from './merged-read.js';
 import { readFlags } from './operation-codec.js';
 import { KEY_BYTES_MAX } from './limits.js';

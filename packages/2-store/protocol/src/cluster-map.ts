@@ -1,10 +1,10 @@
-import { equals } from '@flotilla/bytes';
 import {
   absentAs,
   type Codec,
   decode,
   embedded,
   encode,
+  equals,
   type Fields,
   list,
   struct,

@@ -1,5 +1,4 @@
-import { assertNever, type FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
+import { assertNever, type FlotillaError, invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { needsLeases } from './command-version.js';
 import { isOpenEnd, type KeyRange } from './key-range.js';
 import { checkKeyspace, DIRECTORY_KEYSPACE, isNamedKeyspace, toOneByteString } from './keyspace.js';

@@ -1,6 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import {
   COMMAND_VERSION,
   LEASE_COMMAND_VERSION,

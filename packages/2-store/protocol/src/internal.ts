@@ -260,3 +260,5 @@ export type {
   RestoreProgress,
 } from './backup-points.js';
 export * from './rollout-record.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

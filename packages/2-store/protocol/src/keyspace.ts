@@ -1,6 +1,5 @@
 import { invalidArgument } from '@flotilla/errors/internal';
-import type { KeyspaceMove } from '@flotilla/routing';
-import { groupAfterMoves } from '@flotilla/routing/internal';
+import { groupAfterMoves, type KeyspaceMove } from '@flotilla/routing/internal';
 import { KEYSPACE_MAX } from './limits.js';
 
 /** The keyspace whose keys are spread over the vShards. Every other keyspace is pinned to one group. */

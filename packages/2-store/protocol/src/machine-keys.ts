@@ -1,9 +1,7 @@
 // An instance of a typed machine is stored in keyspace 0, under keys that all begin with that of its head:
 // `_machine/NAME/{KEY}`. The braces are a hash tag, so the instance has the vShard of KEY and moves as a whole.
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
-import type { Rule } from '@flotilla/errors';
-import { badArgument, checkSize } from '@flotilla/errors/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { badArgument, checkSize, type Rule } from '@flotilla/errors/internal';
 import { RESERVED_PREFIX } from './reserved-keys.js';
 
 /** The machine of `replicate({ machine })`. Its keys have no name, as in release 0.3: `_machine/{KEY}`. */

@@ -1,6 +1,5 @@
 // One read of a range for many groups, which a server answers with one merged page. It needs release 0.7.
-import { compare } from '@flotilla/bytes';
-import { type Codec, flag, list, oneOf, refine, struct, varint } from '@flotilla/bytes/internal';
+import { type Codec, compare, flag, list, oneOf, refine, struct, varint } from '@flotilla/bytes/internal';
 import type { GroupOutcome, KeyValue, RangeAnswer, SortOrder, SortTarget } from './operation.js';
 
 /** As many as a cluster can have. */

@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { SHARED_BYTES } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter, SHARED_BYTES } from '@flotilla/bytes/internal';
 import type { FrameKind } from '@flotilla/wire';
 import { malformedAsFrame } from './command-codec.js';
 

@@ -1,5 +1,4 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { blob, list, struct, union, varint } from '@flotilla/bytes/internal';
+import { blob, type ByteReader, type ByteWriter, list, struct, union, varint } from '@flotilla/bytes/internal';
 import {
   COMMAND_VERSION,
   LEASE_COMMAND_VERSION,

@@ -1,5 +1,4 @@
-import { crc32c } from '@flotilla/bytes';
-import { blob, type Codec, encode, list, struct, u32, varint } from '@flotilla/bytes/internal';
+import { blob, type Codec, crc32c, encode, list, struct, u32, varint } from '@flotilla/bytes/internal';
 
 /** A backup has no range with more pairs or bytes, besides its last pair. So a replica need not read any further. */
 const RANGE = { pairsMax: 256, bytesMax: 32_768 };

@@ -1,7 +1,6 @@
 // Two databases may each have a tenant `acme`. Below its API, Flotilla therefore names a tenant by a qualified key,
 // which also has the name of its database. For the database `default` it is the plain key, as release 0.8 stores it.
-import { concat, utf8Encode } from '@flotilla/bytes';
-import { blob, type Codec, convert, utf8Decode } from '@flotilla/bytes/internal';
+import { blob, type Codec, concat, convert, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from './machine-keys.js';
 
 /** No key can begin with these: half of a surrogate pair, and in stored form a byte that UTF-8 does not have. */

@@ -1,7 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { blob, decode, encode, flag, refine, struct, utf8, utf8Decode } from '@flotilla/bytes/internal';
-import { decodeError, encodeError } from '@flotilla/errors';
-import { limitExceeded, malformedFrame } from '@flotilla/errors/internal';
+import { blob, decode, encode, flag, refine, struct, utf8, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { decodeError, encodeError, limitExceeded, malformedFrame } from '@flotilla/errors/internal';
 import { type AdminRequest, readAdminRequest } from './admin-request.js';
 import { tagged } from './answer-codec.js';
 import { ANY_VERSION, type Call, decodeBatch, encodeBatch } from './call-batch.js';

@@ -1,7 +1,6 @@
 // Keys and subjects of tokens, as admin operations name them.
 import { utf8Encode } from '@flotilla/bytes';
-import type { Rule } from '@flotilla/errors';
-import { check, invalidArgument, isObject } from '@flotilla/errors/internal';
+import { check, invalidArgument, isObject, type Rule } from '@flotilla/errors/internal';
 
 /** A JSON Web Key that verifies tokens. It fixes their algorithm and their audience. */
 export interface PublicTokenKey {

@@ -1,6 +1,5 @@
 // The rules for the claims of a token. Signing and verifying apply the same ones.
-import type { Rule } from '@flotilla/errors';
-import { check, FLAG, invalidArgument, oneOf, POSITIVE, shown, WHOLE } from '@flotilla/errors/internal';
+import { check, FLAG, invalidArgument, oneOf, POSITIVE, type Rule, shown, WHOLE } from '@flotilla/errors/internal';
 import type { Grant, IndexValue, MachineGrant, SubjectLimits } from '@flotilla/protocol';
 import {
   DEFAULT_SUBJECT_LIMITS,

@@ -1,6 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import type { Rule } from '@flotilla/errors';
-import { check, invalidArgument } from '@flotilla/errors/internal';
+import { check, invalidArgument, type Rule } from '@flotilla/errors/internal';
 import type { Grant, MachineGrant, SubjectLimits } from '@flotilla/protocol';
 import { SUBJECT, TOKEN_BYTES_MAX } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';

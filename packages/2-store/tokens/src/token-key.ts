@@ -1,7 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { checkOptionNames, checkOptions, invalidArgument, oneOf } from '@flotilla/errors/internal';
-import type { PublicTokenKey } from '@flotilla/protocol';
-import { parseKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/protocol/internal';
+import { parseKey, type PublicTokenKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/protocol/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { exportJWK } from 'jose/key/export';
 import { generateKeyPair } from 'jose/key/generate/keypair';

@@ -1,17 +1,15 @@
-import { toHex, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { toHex, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError, type Rule } from '@flotilla/errors';
 import { awaitsRenewal, check, notReady, reasonOf, tokenExpired, unauthorized } from '@flotilla/errors/internal';
-import type { PublicTokenKey } from '@flotilla/protocol';
 import {
   DEFAULT_SUBJECT_LIMITS,
+  type PublicTokenKey,
   SUBJECT,
   TOKEN_BYTES_MAX,
   type TokenVerifier,
   type VerifiedToken,
 } from '@flotilla/protocol/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { BoundedCache } from '@flotilla/runtime/internal';
+import { BoundedCache, type Runtime } from '@flotilla/runtime/internal';
 import type { CryptoKey } from 'jose';
 import { decodeProtectedHeader } from 'jose/decode/protected_header';
 import { compactVerify } from 'jose/jws/compact/verify';

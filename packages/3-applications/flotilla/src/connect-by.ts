@@ -1,5 +1,4 @@
-import { type ClientOptions, FlotillaClient } from '@flotilla/client';
-import { CLIENT_OPTION_NAMES } from '@flotilla/client/internal';
+import { CLIENT_OPTION_NAMES, type ClientOptions, FlotillaClient } from '@flotilla/client/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Transport } from '@flotilla/transport';
 

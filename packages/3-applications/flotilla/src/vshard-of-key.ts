@@ -1,5 +1,4 @@
-import type { BytesLike } from '@flotilla/client';
-import { bytesOf } from '@flotilla/client/internal';
+import { type BytesLike, bytesOf } from '@flotilla/client/internal';
 import { vshardOfKey as vshardOfBytes } from '@flotilla/routing';
 
 /**

@@ -1,9 +1,7 @@
 // What a caller sends to the leader, and what it gets back.
 import { blob, decode, list, union, utf8, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { checkSize, malformed, notReady } from '@flotilla/errors/internal';
-import { VALUE_BYTES_MAX } from '@flotilla/protocol';
-import { type Call, encodeWith } from '@flotilla/protocol/internal';
+import { checkSize, type FlotillaError, isFlotillaError, malformed, notReady } from '@flotilla/errors/internal';
+import { type Call, encodeWith, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
 import { encodeForMember, encodeValue } from './values/value-codec.js';
 
 /**

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { peersOf } from '@flotilla/cluster/internal';
+import { type ClusterNode, peersOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type {

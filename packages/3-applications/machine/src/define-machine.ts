@@ -11,8 +11,7 @@ import {
   record,
 } from '@flotilla/errors/internal';
 import { checkState } from '@flotilla/machine-format/internal';
-import type { IndexValue } from '@flotilla/protocol';
-import { MACHINE_NAME } from '@flotilla/protocol/internal';
+import { type IndexValue, MACHINE_NAME } from '@flotilla/protocol/internal';
 import type { CommandContext, EffectContext, EffectOptions, QueryContext, Receiver } from './contexts.js';
 import type { EffectCall, Linked, LongMessage, ShortMessage } from './typed-links.js';
 

@@ -1,8 +1,6 @@
 // The formats of cluster level 4. Released bytes never change.
-import { toHex } from '@flotilla/bytes';
-import { type Codec, decode as decodeBy } from '@flotilla/bytes/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { malformed } from '@flotilla/errors/internal';
+import { type Codec, decode as decodeBy, toHex } from '@flotilla/bytes/internal';
+import { isFlotillaError, malformed } from '@flotilla/errors/internal';
 import { decodeBatch, encodeBatch, encodeWith, headKeyOf } from '@flotilla/protocol/internal';
 import {
   callOf,

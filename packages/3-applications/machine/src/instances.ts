@@ -1,5 +1,4 @@
-import type { FlotillaClient, Instances } from '@flotilla/client';
-import type { CallGate } from '@flotilla/client/internal';
+import type { CallGate, FlotillaClient, Instances } from '@flotilla/client/internal';
 import { type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { MemberCaller } from './caller/member-caller.js';

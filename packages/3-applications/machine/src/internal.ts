@@ -47,3 +47,5 @@ export type { StoredInstance } from './outbox/outbox-keeper.js';
 export { dueTimers } from './timers/timer-index.js';
 export type { EffectCall, Linked, MessageTo, TimerCall } from './typed-links.js';
 export { waitAfter } from './timers/timer-waits.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

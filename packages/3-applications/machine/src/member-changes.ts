@@ -1,7 +1,6 @@
 import type { CallOptions, ClusterNode, GroupMember } from '@flotilla/cluster';
 import { checkWait, nodeIdCollision, peersOf, retriesOf, TIMED } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { check, invalidArgument, notReady, POSITIVE, TEXT } from '@flotilla/errors/internal';
+import { check, invalidArgument, isFlotillaError, notReady, POSITIVE, TEXT } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 

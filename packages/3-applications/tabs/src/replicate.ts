@@ -1,5 +1,4 @@
 import type { CallOptions } from '@flotilla/client';
-import type { Rule } from '@flotilla/errors';
 import {
   aborted,
   check,
@@ -9,11 +8,11 @@ import {
   invalidConfig,
   notReady,
   record,
+  type Rule,
   shutdown,
   SIGNAL,
 } from '@flotilla/errors/internal';
-import type { AnyMachine, Instances, Member } from '@flotilla/machine';
-import { checkMachine } from '@flotilla/machine/internal';
+import { type AnyMachine, checkMachine, type Instances, type Member } from '@flotilla/machine/internal';
 import { headKeyOf } from '@flotilla/protocol/internal';
 import { onAbort } from '@flotilla/runtime';
 import { StoredData } from './stored-data.js';

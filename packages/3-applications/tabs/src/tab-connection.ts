@@ -1,6 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay, onAbort } from '@flotilla/runtime';
 import type { TabActivity } from './tab-activity.js';
 import { CONNECT_TIMEOUT_MS, connectToReplicas, REPLICAS, type TabNetwork } from './tab-channels.js';

@@ -1,6 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
-import { shutdown, toFlotillaError } from '@flotilla/errors/internal';
+import { decodeError, encodeError, type FlotillaError, shutdown, toFlotillaError } from '@flotilla/errors/internal';
 import type { AnyMachine } from '@flotilla/machine';
 import { onAbort } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

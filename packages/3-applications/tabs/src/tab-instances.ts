@@ -1,7 +1,6 @@
 import type { FollowOptions, FollowQueryOptions, Live, QueryResult } from '@flotilla/client';
 import { liveOf } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { check, SIGNAL, withOutcome } from '@flotilla/errors/internal';
+import { check, isFlotillaError, SIGNAL, withOutcome } from '@flotilla/errors/internal';
 import type {
   AnyMachine,
   Instance,

@@ -1,12 +1,10 @@
 import type { FlotillaClient } from '@flotilla/client';
-import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
-import { markSharedDisk } from '@flotilla/cluster/internal';
+import { type ClusterNode, type ClusterNodeConfig, markSharedDisk } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { callsOnce } from '@flotilla/idempotency/internal';
 import { type KvNode, startKvNode } from '@flotilla/kv/endpoint';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
-import type { AnyMachine } from '@flotilla/machine';
-import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { type AnyMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import { type DatabaseUse, openLockedStorage } from '@flotilla/storage-browser/internal';
 import type { TabActivity } from './tab-activity.js';

@@ -1,5 +1,4 @@
-import type { Tenants, TenantTypes } from '@flotilla/client';
-import type { CallGate } from '@flotilla/client/internal';
+import type { CallGate, Tenants, TenantTypes } from '@flotilla/client/internal';
 import { ClientCaller, type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
 import { checkTenantKey } from './format/tenant-record.js';
 import type { TenantCode } from './leader/runner.js';

@@ -2,8 +2,8 @@
 // database.
 import { shown } from '@flotilla/errors/internal';
 import { keysInTenants, MAILBOX } from '@flotilla/machine-format/internal';
-import type { Command } from '@flotilla/protocol';
 import {
+  type Command,
   DEFAULT_MACHINE,
   isWideRange,
   keyspacePrefix,

@@ -1,8 +1,6 @@
 import { decode, encode } from '@flotilla/bytes/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import type { MissedReplica } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import type { ClusterNode, MissedReplica } from '@flotilla/cluster/internal';
+import { invalidArgument, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
 import {
   belowLevel,
   type CallRequest,
@@ -20,10 +18,10 @@ import {
   type TenantWork,
 } from '@flotilla/machine/internal';
 import { keysInTenants, REMOVAL, returned } from '@flotilla/machine-format/internal';
-import type { Command } from '@flotilla/protocol';
 import {
   type Batch,
   type Call,
+  type Command,
   DEFAULT_MACHINE,
   DIRECTORY_KEYSPACE,
   FeatureLevel,

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { reportEvent } from '@flotilla/cluster/internal';
+import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { RecordedActions, TenantWork } from '@flotilla/machine/internal';
 import { headKeyOf } from '@flotilla/protocol/internal';

@@ -1,6 +1,5 @@
 // What operators see of a member's tenants.
-import type { ReadinessCheck } from '@flotilla/cluster';
-import { peersOf } from '@flotilla/cluster/internal';
+import { peersOf, type ReadinessCheck } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE, FeatureLevel, shownReleaseId } from '@flotilla/protocol/internal';

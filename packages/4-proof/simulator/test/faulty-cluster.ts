@@ -1,6 +1,5 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { Story } from '../src/story/story.js';
 import { SimulatedCluster } from '../src/world/simulated-cluster.js';

@@ -1,6 +1,5 @@
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import { defineMachine } from '@flotilla/machine';
-import { databaseMachine } from '@flotilla/machine/internal';
+import { databaseMachine, defineMachine } from '@flotilla/machine/internal';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';

@@ -1,10 +1,8 @@
 import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
 import type { ClusterEvent, ClusterNodeConfig } from '@flotilla/cluster';
 import { checkOptionNames, checkOptions, FUNCTION, invalidArgument } from '@flotilla/errors/internal';
-import type { AnyMachine, Machines, OpenTelemetry, StandIns, TimerFailure } from '@flotilla/machine';
-import type { Effects } from '@flotilla/machine/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { isClockStopped } from '@flotilla/runtime/internal';
+import type { AnyMachine, Effects, Machines, OpenTelemetry, StandIns, TimerFailure } from '@flotilla/machine/internal';
+import { isClockStopped, type Runtime } from '@flotilla/runtime/internal';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
 import type { LocalDisk } from './local-disk.js';
 import type { ByteMachineFactory } from './local-node.js';

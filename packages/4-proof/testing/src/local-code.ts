@@ -7,8 +7,7 @@ import {
   type MachinesByName,
   machinesByName,
 } from '@flotilla/machine/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { holdTimeFor } from '@flotilla/runtime/internal';
+import { holdTimeFor, type Runtime } from '@flotilla/runtime/internal';
 import {
   type DatabaseCode,
   type LoadedDatabase,

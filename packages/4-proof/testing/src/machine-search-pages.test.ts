@@ -1,5 +1,4 @@
-import { toBase64Url } from '@flotilla/bytes/internal';
-import { utf8Encode } from '@flotilla/bytes';
+import { toBase64Url, utf8Encode } from '@flotilla/bytes/internal';
 import type { Page } from '@flotilla/machine';
 import { expect, expectTypeOf, test, vi } from 'vitest';
 import { byCustomer, orderWith, place } from '../test/indexed-orders.js';

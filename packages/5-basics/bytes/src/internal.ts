@@ -7,3 +7,5 @@ export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { fromHex, utf8Decode } from './text.js';
 export { inThisRealm } from './this-realm.js';
 export { withoutZeroRuns } from './zero-runs.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

@@ -2,5 +2,5 @@
 export {
   /** @deprecated Internal to Flotilla. */ type Backoff,
   /** @deprecated Internal to Flotilla. */ backoffMs,
-  /** @deprecated Internal to Flotilla. */ DeadlineSweep,
-} from './internal.js';
+} from './backoff.js';
+export { /** @deprecated Internal to Flotilla. */ DeadlineSweep } from './deadline-sweep.js';

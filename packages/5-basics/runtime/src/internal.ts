@@ -8,3 +8,5 @@ export { type ProcessMemory, processMemory } from './host-memory.js';
 export { isClockStopped, microtask } from './real-timers.js';
 export { Prng } from './virtual/prng.js';
 export { holdTimeFor } from './hold-time.js';
+// The public names too, so that a file needs only one import of this package.
+export * from './index.js';

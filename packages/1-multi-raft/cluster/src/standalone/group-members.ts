@@ -1,6 +1,5 @@
 import { decode } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { ADDRESSES, membersIn, mergeRosters, type Roster } from '../host/catalog/roster.js';
 import type { AppliedConfChange } from '../host/group/group-observer.js';

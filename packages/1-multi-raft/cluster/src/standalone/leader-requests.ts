@@ -1,6 +1,5 @@
 import { blob, struct, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, timedOut, exceedsWriteBudget } from '@flotilla/errors/internal';
+import { exceedsWriteBudget, type FlotillaError, isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { type Deadline, delay, type Runtime } from '@flotilla/runtime';
 import { untilAborted } from '../host/async/waits.js';
 import type { HostedGroups } from '../host/group-set/hosted-groups.js';

@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
-import { DeadlineSweep } from '@flotilla/runtime/internal';
+import { DeadlineSweep, type Runtime } from '@flotilla/runtime/internal';
 import type { HostedGroups } from '../host/group-set/hosted-groups.js';
 import type { ProposalSink, Proposed } from '../host/group/completion-sink.js';
 

@@ -1,6 +1,5 @@
 import { encode, flag, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { ADDRESSES } from '../host/catalog/roster.js';

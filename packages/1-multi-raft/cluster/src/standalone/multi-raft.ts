@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { check, FUNCTION, LIST, record } from '@flotilla/errors/internal';
+import { check, FlotillaError, FUNCTION, LIST, record } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';

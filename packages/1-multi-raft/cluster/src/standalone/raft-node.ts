@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { checkOptions, FLAG } from '@flotilla/errors/internal';
+import { checkOptions, FLAG, type FlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { record } from '@flotilla/errors/internal';
+import { type FlotillaError, record } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { GroupObserver, GroupTraceSink } from '../host/group/group-observer.js';
 import {

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../../src/host/state-machine.js';
 
 /** A command as it was applied. */

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import {
   createRoutingTable,
   type GroupPlacement,

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
 import type { ClusterTopology, NodeInfo } from '../topology/topology.js';
 import { votersMax } from './join-placement.js';

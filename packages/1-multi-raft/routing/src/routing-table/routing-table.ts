@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import type { KeyspaceMove } from '../split/keyspace-moves.js';
 import { VSHARD_COUNT } from '../vshard/vshard.js';
 

@@ -1,5 +1,4 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { type Codec, list, refine, struct, varint } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, type Codec, list, refine, struct, varint } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '../vshard/vshard.js';
 import { holdsKeyspace, KEYSPACE_RANGE } from './keyspace-moves.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, unauthorized } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument, unauthorized } from '@flotilla/errors/internal';
 import {
   type ClusterTopology,
   nodeFault,

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { isError } from '@flotilla/errors/internal';
+import { isError, isFlotillaError } from '@flotilla/errors/internal';
 import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { FilesFault } from '../memory/files-call.js';
 import type { MemoryFiles } from '../memory/memory-files.js';

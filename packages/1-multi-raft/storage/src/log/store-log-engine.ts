@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { check, checkOptions, FUNCTION, record } from '@flotilla/errors/internal';
+import { check, checkOptions, type FlotillaError, FUNCTION, isFlotillaError, record } from '@flotilla/errors/internal';
 import { DURABILITY, type Durability } from '../files.js';
 import type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { asStorageError, corrupt, failed, invalid } from '../storage-errors.js';

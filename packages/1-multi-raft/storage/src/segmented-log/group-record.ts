@@ -1,5 +1,4 @@
-import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
-import { type Codec, flag, list, struct, varint } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, type Codec, flag, list, struct, varint } from '@flotilla/bytes/internal';
 import type { ConfState, Entry, EntryType, HardState } from '@flotilla/raft-core';
 import type { GroupWrite, SnapshotMark } from '../log-engine.js';
 import type { Run } from '../log/packed-entries.js';

@@ -1,5 +1,4 @@
-import { ByteReader, MalformedBytes } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { ByteReader, fromHex, MalformedBytes } from '@flotilla/bytes/internal';
 import { type Files, readAhead, SECTOR_BYTES } from '../files.js';
 import type { RecoveredGroup } from '../log-engine.js';
 import { corrupt } from '../storage-errors.js';

@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter, toHex } from '@flotilla/bytes';
-import { hex, struct, u32, u64 } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter, hex, struct, toHex, u32, u64 } from '@flotilla/bytes/internal';
 import { SECTOR_BYTES } from '../files.js';
 import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.js';
 import { corrupt, readOrCorrupt } from '../storage-errors.js';

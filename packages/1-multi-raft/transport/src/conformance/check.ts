@@ -1,5 +1,4 @@
-import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
-import { isError } from '@flotilla/errors/internal';
+import { type ErrorCode, isError, isFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 
 /** How long a test waits for an expected event, in ms of its runtime's clock. */

@@ -1,5 +1,4 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
-import { Heap } from '@flotilla/runtime/internal';
+import { Heap, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import type { Arrival } from './link.js';
 
 /** The order of arrival: by time, then source, then sequence. */

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { addressInUse, invalidArgument, shutdown, unreachable } from '@flotilla/errors/internal';
+import { addressInUse, type FlotillaError, invalidArgument, shutdown, unreachable } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { addressInUse } from '@flotilla/errors/internal';
+import { addressInUse, type FlotillaError } from '@flotilla/errors/internal';
 import type { ProofVerifier } from '../proof/peer-proof.js';
 import type { Transport, TransportLimits } from '../transport.js';
 import { invalidOption } from './carrier-options.js';

@@ -1,5 +1,4 @@
-import { isFlotillaError, type Rule } from '@flotilla/errors';
-import { check, FUNCTION, invalidConfig, unreachable } from '@flotilla/errors/internal';
+import { check, FUNCTION, invalidConfig, isFlotillaError, type Rule, unreachable } from '@flotilla/errors/internal';
 import { formatAddress, parseAddress, type ParsedAddress, withPort } from '../address/address.js';
 import type { TransportMetrics } from '../observe.js';
 import type { Connection, Listener, Transport } from '../transport.js';

@@ -1,7 +1,5 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { internalError, InvariantViolation } from '@flotilla/errors/internal';
-import type { Timer } from '@flotilla/runtime';
-import { microtask } from '@flotilla/runtime/internal';
+import { type FlotillaError, internalError, InvariantViolation } from '@flotilla/errors/internal';
+import { microtask, type Timer } from '@flotilla/runtime/internal';
 import type { TransportMetrics } from '../observe.js';
 import type {
   CloseReason,

@@ -1,6 +1,5 @@
 import { fromBase64 } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { parseAddress } from '../address/address.js';
 import type { PeerProof } from './peer-proof.js';
 import { encodeProof, provenBytes } from './proof-format.js';

@@ -1,5 +1,4 @@
-import { toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { fromHex, toHex } from '@flotilla/bytes/internal';
 import { CLUSTER_ID_BYTES } from '../format-constants.js';
 
 /*

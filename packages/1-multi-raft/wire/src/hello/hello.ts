@@ -1,7 +1,7 @@
-import { concat } from '@flotilla/bytes';
 import {
   blob,
   type Codec,
+  concat,
   convert,
   decode,
   encode,

@@ -1,5 +1,4 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { varintLength } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, varintLength } from '@flotilla/bytes/internal';
 import { HEARTBEATS_PER_FRAME_MAX } from '../format-constants.js';
 
 /**

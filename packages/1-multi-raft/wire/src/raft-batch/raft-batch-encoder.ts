@@ -1,7 +1,5 @@
-import { ByteWriter } from '@flotilla/bytes';
-import { varintLength } from '@flotilla/bytes/internal';
-import { type FlotillaError, invariant } from '@flotilla/errors';
-import { limitExceeded } from '@flotilla/errors/internal';
+import { ByteWriter, varintLength } from '@flotilla/bytes/internal';
+import { type FlotillaError, invariant, limitExceeded } from '@flotilla/errors/internal';
 import type { Message } from '@flotilla/raft-core';
 import { BATCH_BYTES_TARGET, FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX } from '../format-constants.js';
 import { FrameKind } from '../frame/frame-kind.js';

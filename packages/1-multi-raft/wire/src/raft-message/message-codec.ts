@@ -1,5 +1,4 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { encode, varintLength } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, encode, varintLength } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import type { Entry, EntryType, Message } from '@flotilla/raft-core';
 import { SNAPSHOT } from './conf-state-codec.js';

@@ -1,6 +1,5 @@
 // For programs that host raft-core themselves. Flotilla's own nodes send batches.
-import { ByteWriter } from '@flotilla/bytes';
-import { varintLength } from '@flotilla/bytes/internal';
+import { ByteWriter, varintLength } from '@flotilla/bytes/internal';
 import { badArgument, BYTES, check } from '@flotilla/errors/internal';
 import type { Message } from '@flotilla/raft-core';
 import { decodeAll, otherVersion } from '../decoding.js';

@@ -1,5 +1,4 @@
-import { type ByteReader, ByteWriter } from '@flotilla/bytes';
-import { type Codec, encode, list, struct, union, varint } from '@flotilla/bytes/internal';
+import { type ByteReader, ByteWriter, type Codec, encode, list, struct, union, varint } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import { decodeAll, protocolViolation } from '../decoding.js';
 import { CLIENT_ID_BYTES } from '../format-constants.js';

@@ -1,6 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { shutdown } from '@flotilla/errors/internal';
+import { FlotillaError, shutdown } from '@flotilla/errors/internal';
 import { encodeErrorReply } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';

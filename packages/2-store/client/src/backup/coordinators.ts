@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { GroupAtMoment, Moment } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { NodeAnswer } from '../admin/admin-api.js';

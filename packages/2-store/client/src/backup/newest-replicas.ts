@@ -1,6 +1,5 @@
 import { ByteWriter } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
-import { timedOut, unreachable } from '@flotilla/errors/internal';
+import { FlotillaError, timedOut, unreachable } from '@flotilla/errors/internal';
 import {
   groupOfKeyspace,
   isMovableKeyspace,
@@ -10,8 +9,7 @@ import {
   toOneByteString,
   writeStoredPair,
 } from '@flotilla/protocol/internal';
-import { type KeyspaceRange, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
-import { withMove } from '@flotilla/routing/internal';
+import { type KeyspaceRange, METADATA_GROUP, vshardOfKey, withMove } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { NodeReport } from '@flotilla/wire';
 import type { NodeAnswer } from '../admin/admin-api.js';

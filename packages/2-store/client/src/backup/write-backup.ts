@@ -1,5 +1,4 @@
-import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {
   type BackupGroup,

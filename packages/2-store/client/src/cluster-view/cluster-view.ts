@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady, timedOut, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady, timedOut, toFlotillaError } from '@flotilla/errors/internal';
 import { type ClusterMap, decodeClusterMap, encodeMapRequest } from '@flotilla/protocol';
 import { applyMapChanges, decodeReply, encodeMapChangesRequest, groupOfKeyspace } from '@flotilla/protocol/internal';
 import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, lacksToken, reasonOf, refusesClient } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';

@@ -1,5 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
-import { type Backoff, backoffMs as waitMs } from '@flotilla/runtime/internal';
+import { type Backoff, backoffMs as waitMs, type Runtime } from '@flotilla/runtime/internal';
 
 export type { Backoff };
 

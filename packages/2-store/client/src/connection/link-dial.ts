@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import type { Connection, Handshake, Transport } from '@flotilla/transport';
 import { dialFailed, withOutcome } from '../client-errors.js';

@@ -3,8 +3,7 @@ import { connectionClosed, invalidArgument, notReady, toFlotillaError } from '@f
 import { type ClientFrameWriter, readServerFrame, type ServerMessage } from '@flotilla/protocol';
 import { decodeGreeting, encodePing, isGreeting, RELAY_ANNOUNCEMENT_ID } from '@flotilla/protocol/internal';
 import type { CloseReason, Connection } from '@flotilla/transport';
-import { decodeHello } from '@flotilla/wire';
-import { MERGED_REQUESTS_LEVEL, understoodLevel } from '@flotilla/wire/internal';
+import { decodeHello, MERGED_REQUESTS_LEVEL, understoodLevel } from '@flotilla/wire/internal';
 import { noAnswer } from '../client-errors.js';
 import { type DialTarget, LinkDial } from './link-dial.js';
 import { LinkMonitor } from './link-monitor.js';

@@ -1,10 +1,8 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { connectionClosed, invalidConfig } from '@flotilla/errors/internal';
+import { connectionClosed, type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { NodeInfo } from '@flotilla/routing';
 import { basicRuntime } from '@flotilla/runtime/system';
-import type { Handshake, Transport } from '@flotilla/transport';
-import { isFallbackFor } from '@flotilla/transport/internal';
+import { type Handshake, isFallbackFor, type Transport } from '@flotilla/transport/internal';
 import { CLUSTER_REPLACED, lacksToken, refusesClient } from '../client-errors.js';
 import type { ClientOptions, ClientSettings } from '../client-options.js';
 import { ClientToken } from './client-token.js';

@@ -1,8 +1,6 @@
-import { ClientFrameWriter } from '@flotilla/protocol';
-import { CLIENT_FRAME_BYTES_TARGET } from '@flotilla/protocol/internal';
+import { CLIENT_FRAME_BYTES_TARGET, ClientFrameWriter } from '@flotilla/protocol/internal';
 import type { FlotillaError } from '@flotilla/errors';
-import type { Connection } from '@flotilla/transport';
-import { FrameScheduler } from '@flotilla/transport/internal';
+import { type Connection, FrameScheduler } from '@flotilla/transport/internal';
 
 /** A request on a link. */
 export interface LinkRequest {

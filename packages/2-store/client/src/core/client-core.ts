@@ -1,6 +1,5 @@
 import { badArgument, check } from '@flotilla/errors/internal';
-import type { Operation } from '@flotilla/protocol';
-import { encodeClientCommand } from '@flotilla/protocol/internal';
+import { encodeClientCommand, type Operation } from '@flotilla/protocol/internal';
 import { KEYSPACE } from '../data/arguments.js';
 import { type Caller, checkedCopy } from '../data/call.js';
 import { checkKeyspaceName, withKeyspaceName } from '../keyspace/keyspace-name.js';

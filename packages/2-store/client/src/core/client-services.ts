@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { KeyRange } from '@flotilla/protocol';
-import { spansMachines } from '@flotilla/protocol/internal';
+import { type KeyRange, spansMachines } from '@flotilla/protocol/internal';
 import type { FlotillaAdmin } from '../admin/flotilla-admin.js';
 import type { KeyValueClient } from '../client-api.js';
 import { clientClosed, clientOverloaded } from '../client-errors.js';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
 import { badArgument, DURATION, invalidArgument, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { isKeyspace, KEY_TTL_MS_MAX, KEYSPACE_IDS } from '@flotilla/protocol/internal';

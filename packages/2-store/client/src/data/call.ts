@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { Command, Consistency } from '@flotilla/protocol';
-import { checkCallerInput, encodeClientCommand } from '@flotilla/protocol/internal';
+import { checkCallerInput, type Command, type Consistency, encodeClientCommand } from '@flotilla/protocol/internal';
 import { copyOf } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Lock } from '../lock/lock.js';

@@ -1,8 +1,8 @@
-import type { FlotillaError } from '@flotilla/errors';
 import {
   badArgument,
   check,
   checkUnknownOptions,
+  type FlotillaError,
   limitExceeded,
   oneOf,
   record,

@@ -1,5 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, incompatibleVersion, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import {
   decodeExportPage,
   decodeReply,
@@ -10,8 +9,7 @@ import {
   type PartRequest,
   STORED_KEY_BYTES_MAX,
 } from '@flotilla/protocol/internal';
-import { type KeyspaceMove, METADATA_GROUP } from '@flotilla/routing';
-import { offspringOf } from '@flotilla/routing/internal';
+import { type KeyspaceMove, METADATA_GROUP, offspringOf } from '@flotilla/routing/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callTimedOut } from '../client-errors.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';

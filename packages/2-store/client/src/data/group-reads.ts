@@ -1,7 +1,6 @@
 import type { Command, Consistency, RangeAnswer, RangeOperation } from '@flotilla/protocol';
 import { type GroupOutcome, type GroupRead, momentOf } from '@flotilla/protocol/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import type { NodeLink } from '../connection/node-link.js';
 import { failureKind } from '../request/retry-rules.js';

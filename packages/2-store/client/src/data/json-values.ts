@@ -1,6 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { badArgument, isRecord, shown } from '@flotilla/errors/internal';
+import { badArgument, FlotillaError, isRecord, shown } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/protocol';
 import { type BytesLike, losslessText } from './arguments.js';
 import { numbersIn, roundedNumbersIn } from './json-numbers.js';

@@ -1,6 +1,5 @@
 import { badArgument, checkUnknownOptions, isBytes, record } from '@flotilla/errors/internal';
-import { ALL_KEYS, type KeyRange } from '@flotilla/protocol';
-import { prefixRange, RANGE_END_OPEN } from '@flotilla/protocol/internal';
+import { ALL_KEYS, type KeyRange, prefixRange, RANGE_END_OPEN } from '@flotilla/protocol/internal';
 import { type BytesLike, copiedBytesOf, copyIfBytes } from './arguments.js';
 import { KeyValuePair } from './key-value-pair.js';
 import { SELECTORS } from './option-rules.js';

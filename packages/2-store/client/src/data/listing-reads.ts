@@ -1,6 +1,5 @@
 // The reads of `list` and `find`. Unlike a user's range, they may name a revision for each group.
-import { rangeOperation } from '@flotilla/protocol';
-import { behind, type GroupPosition, type Listing } from '@flotilla/protocol/internal';
+import { behind, type GroupPosition, type Listing, rangeOperation } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import { readGroups } from './group-reads.js';
 import { PagedScan } from './paged-scan.js';

@@ -1,4 +1,3 @@
-import type { Rule } from '@flotilla/errors';
 import {
   check,
   checkOptions,
@@ -9,6 +8,7 @@ import {
   LIST,
   oneOf,
   POSITIVE,
+  type Rule,
   type Rules,
   TEXT,
   WHOLE,

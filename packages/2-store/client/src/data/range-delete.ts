@@ -1,6 +1,5 @@
 import { compare } from '@flotilla/bytes';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { type KeyRange, type RangeAnswer, rangeOperation } from '@flotilla/protocol';
 import {
   deleteRangeOperation,

@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { KeyRange } from '@flotilla/protocol';
-import { GROUP_WIDE_VSHARD, groupOfKeyspace, vshardOfRange } from '@flotilla/protocol/internal';
+import { GROUP_WIDE_VSHARD, groupOfKeyspace, type KeyRange, vshardOfRange } from '@flotilla/protocol/internal';
 import { lineageOf } from '@flotilla/routing/internal';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from './destination.js';

@@ -1,7 +1,5 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { check, FUNCTION, invalidArgument, timedOut } from '@flotilla/errors/internal';
-import { putOperation } from '@flotilla/protocol';
-import { checkRange } from '@flotilla/protocol/internal';
+import { check, FlotillaError, FUNCTION, invalidArgument, isFlotillaError, timedOut } from '@flotilla/errors/internal';
+import { checkRange, putOperation } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { clientOverloaded, withOutcome } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';

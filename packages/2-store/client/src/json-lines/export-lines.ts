@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { FLAG, FUNCTION, invalidArgument, oneOf } from '@flotilla/errors/internal';
+import { FLAG, FUNCTION, invalidArgument, isFlotillaError, oneOf } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { KEY_CALL_RULES } from '../data/arguments.js';
 import { copiedSelector, type KeySelector, rangeOf } from '../data/key-selector.js';

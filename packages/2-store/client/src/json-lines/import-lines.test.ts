@@ -1,7 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, timedOut } from '@flotilla/errors/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { FlotillaError, incompatibleVersion, timedOut } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';

@@ -1,5 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { FUNCTION, shown, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, FUNCTION, isFlotillaError, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { reasonOf } from '../client-errors.js';
 import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data/option-rules.js';
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';

@@ -1,8 +1,6 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { fromBase64 } from '@flotilla/bytes/internal';
+import { fromBase64, utf8Encode } from '@flotilla/bytes/internal';
 import { shown } from '@flotilla/errors/internal';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@flotilla/protocol';
-import { KEY_TTL_MS_MAX } from '@flotilla/protocol/internal';
+import { KEY_BYTES_MAX, KEY_TTL_MS_MAX, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
 import type { KeyValuePair } from '../data/key-value-pair.js';
 import { badLine, type FoundObject, type InputPosition } from './object-splitter.js';
 

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 
 /** The longest object. The largest value fits even if each of its bytes is written as an escape. */
 export const OBJECT_CHARACTERS_MAX: number = 8 * 1_048_576;

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 import { decodeJsonReply, encodeKeyspaceRequest } from '@flotilla/protocol/internal';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Entry } from './directory.js';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { keepFromProxies } from '@flotilla/errors/internal';
+import { isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent } from '../watch/watch-api.js';
 import { withKeyspaceName } from './keyspace-name.js';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { type Consistency, rangeOperation } from '@flotilla/protocol';
 import {
   DIRECTORY_KEYSPACE,

@@ -1,5 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { badArgument } from '@flotilla/errors/internal';
+import { badArgument, FlotillaError, isFlotillaError } from '@flotilla/errors/internal';
 
 const NAME_CHARACTERS_MAX = 128;
 const NAME = new RegExp(`^(?!\\s)[^\\p{Cc}\\p{Cs}]{1,${NAME_CHARACTERS_MAX}}(?<!\\s)$`, 'u');

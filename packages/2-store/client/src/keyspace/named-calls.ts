@@ -1,7 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { badArgument, keepFromProxies, toFlotillaError } from '@flotilla/errors/internal';
-import { onAbort } from '@flotilla/runtime';
-import { BoundedCache } from '@flotilla/runtime/internal';
+import { BoundedCache, onAbort } from '@flotilla/runtime/internal';
 import { callerOf } from '../admin/flotilla-admin.js';
 import { withOutcome } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { keepFromProxies } from '@flotilla/errors/internal';
+import { FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { CallOptions } from '../data/requests.js';

@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { LeaseGrantOperation, TxnOperation } from '@flotilla/protocol';
-import { LEASES_AT_ONCE_MAX } from '@flotilla/protocol/internal';
+import { type LeaseGrantOperation, LEASES_AT_ONCE_MAX, type TxnOperation } from '@flotilla/protocol/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientSettings } from '../client-options.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { shutdown, unauthorized } from '@flotilla/errors/internal';
+import { FlotillaError, shutdown, unauthorized } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
 import { followStore } from './follow-store.js';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { awaitsToken, badArgument, check, FUNCTION } from '@flotilla/errors/internal';
+import { awaitsToken, badArgument, check, FUNCTION, isFlotillaError } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { type Backoff, backoffMs } from '../connection/backoff.js';

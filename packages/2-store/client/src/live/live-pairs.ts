@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { keepFromProxies } from '@flotilla/errors/internal';
+import { isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';

@@ -1,6 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { rangeOperation } from '@flotilla/protocol';
-import { vshardOfLease } from '@flotilla/protocol/internal';
+import { rangeOperation, vshardOfLease } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { Destination } from '../data/destination.js';
 import type { Guard, WriteGuard } from '../data/write-guard.js';

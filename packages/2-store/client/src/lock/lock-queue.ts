@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { badArgument, check, FUNCTION } from '@flotilla/errors/internal';
+import { badArgument, check, FUNCTION, isFlotillaError } from '@flotilla/errors/internal';
 import {
   type Compare,
   type LeaseGrantOperation,

@@ -1,6 +1,5 @@
 import { equals } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
-import { checkOptionNames, checkOptions, FLAG, type Rules } from '@flotilla/errors/internal';
+import { checkOptionNames, checkOptions, FLAG, isFlotillaError, type Rules } from '@flotilla/errors/internal';
 import { lockNameOf, lockNamesPrefix } from '@flotilla/protocol/internal';
 import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { decodeReply, encodeCallOnceRequest, type KeyedCall } from '@flotilla/protocol/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';

@@ -1,7 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { copyInSteps, inSlices, isEqual } from '@flotilla/machine-format/internal';
-import { onAbort, type Runtime, turn } from '@flotilla/runtime';
-import { microtask } from '@flotilla/runtime/internal';
+import { microtask, onAbort, type Runtime, turn } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { Keyspace } from '../core/scoped-client.js';

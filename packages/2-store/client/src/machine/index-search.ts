@@ -1,5 +1,4 @@
-import { compare, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { compare, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import {
   areOfOneVersion,

@@ -1,6 +1,5 @@
 // The state or the result of a query that a listing brings with each key.
-import { isFlotillaError } from '@flotilla/errors';
-import { badArgument, isError } from '@flotilla/errors/internal';
+import { badArgument, isError, isFlotillaError } from '@flotilla/errors/internal';
 import { callOf, isThrown, settle } from '@flotilla/machine-format/internal';
 import { type Call, STATE_CALL } from '@flotilla/protocol/internal';
 import type { CallerParts } from './caller-parts.js';

@@ -1,4 +1,3 @@
-import type { Rule } from '@flotilla/errors';
 import {
   check,
   checkOptionNames,
@@ -8,6 +7,7 @@ import {
   FUNCTION,
   oneOf,
   POSITIVE,
+  type Rule,
   type Rules,
   SIGNAL,
   TEXT,

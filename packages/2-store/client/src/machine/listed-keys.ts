@@ -1,7 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import {
   headOfListedForm,
   instanceOfHead,

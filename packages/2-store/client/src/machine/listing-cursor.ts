@@ -1,8 +1,7 @@
 // A cursor of `list` or `find` is a letter for the order, and the last key. So it holds through splits, restores and
 // any pause. From release 0.8 the letter is a capital: the key of `list` is then in its listed form, and that of `find`
 // is followed by the moment of the search's first page.
-import { compare } from '@flotilla/bytes';
-import { fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
+import { compare, fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { decodeCursor, encodeCursor, type GroupPosition, type Listing } from '@flotilla/protocol/internal';
 

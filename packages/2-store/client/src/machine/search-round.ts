@@ -3,8 +3,7 @@
 // the round trip, and not on the rate of changes.
 import { compare, utf8Encode } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
-import type { KeyRange } from '@flotilla/protocol';
-import { cursorScope, encodeCursor, prefixRange } from '@flotilla/protocol/internal';
+import { cursorScope, encodeCursor, type KeyRange, prefixRange } from '@flotilla/protocol/internal';
 import { onAbort } from '@flotilla/runtime';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import type { WatchBatch, WatchOptions } from '../watch/watch-api.js';

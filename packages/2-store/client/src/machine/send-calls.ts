@@ -1,6 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, encodeClientCommand } from '@flotilla/protocol/internal';
 import type { Caller } from '../data/call.js';

@@ -1,7 +1,5 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { keepFromProxies } from '@flotilla/errors/internal';
-import { type Compare, putOperation, type TxnOperation } from '@flotilla/protocol';
-import { checkCallerInput } from '@flotilla/protocol/internal';
+import { type FlotillaError, isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { checkCallerInput, type Compare, putOperation, type TxnOperation } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { ClientCore } from '../core/client-core.js';
 import { type BytesLike, copiedBytesOf } from '../data/arguments.js';

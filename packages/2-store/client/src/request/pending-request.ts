@@ -1,9 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { ClientFrameWriter, CommandAnswer, Consistency } from '@flotilla/protocol';
-import type { GroupRead } from '@flotilla/protocol/internal';
+import type { ClientFrameWriter, CommandAnswer, Consistency, GroupRead } from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
-import { encodeSessionEnvelope } from '@flotilla/wire';
-import type { SharedSessionName } from '@flotilla/wire/internal';
+import { encodeSessionEnvelope, type SharedSessionName } from '@flotilla/wire/internal';
 import type { LinkRequest, NodeLink } from '../connection/node-link.js';
 import type { Resend } from '../data/resend.js';
 import type { ClientSession } from '../session/client-session.js';

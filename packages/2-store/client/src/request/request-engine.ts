@@ -1,9 +1,6 @@
-import { type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { exceedsWriteBudget } from '@flotilla/errors/internal';
-import { decodeAnswer } from '@flotilla/protocol';
-import { answerOf, errorOfAnswer, refusalOf } from '@flotilla/protocol/internal';
-import { onAbort, type Runtime } from '@flotilla/runtime';
-import { DeadlineSweep } from '@flotilla/runtime/internal';
+import { exceedsWriteBudget, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors/internal';
+import { answerOf, decodeAnswer, errorOfAnswer, refusalOf } from '@flotilla/protocol/internal';
+import { DeadlineSweep, onAbort, type Runtime } from '@flotilla/runtime/internal';
 import {
   callAborted,
   callTimedOut,

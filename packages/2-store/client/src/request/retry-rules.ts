@@ -1,5 +1,4 @@
-import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
+import { type ErrorCode, type FlotillaError, isFlotillaError, WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
 import { belowLevelReason, commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/protocol/internal';
 import { refusesClient } from '../client-errors.js';
 import type { RequestKind, RequestSpec } from './pending-request.js';

@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type KeyRange, rangeOperation } from '@flotilla/protocol';
-import { prefixRange } from '@flotilla/protocol/internal';
+import { type KeyRange, prefixRange, rangeOperation } from '@flotilla/protocol/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/destination.js';

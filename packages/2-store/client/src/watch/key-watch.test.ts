@@ -1,7 +1,6 @@
 import { ByteWriter, utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import type { WatchEvent, WatchMessage } from '@flotilla/protocol';
-import { writeWatchEvent } from '@flotilla/protocol/internal';
+import { type WatchEvent, type WatchMessage, writeWatchEvent } from '@flotilla/protocol/internal';
 import type { Connection } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import type { ClientOptions, FlotillaClient, Watch } from '../index.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
+import { badArgument, type FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/protocol';
 import { cursorScope, decodeCursor, encodeCursor, withoutMachines } from '@flotilla/protocol/internal';
 import { microtask } from '@flotilla/runtime/internal';

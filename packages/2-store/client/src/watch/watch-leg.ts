@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { WatchMessage } from '@flotilla/protocol';
-import type { GroupStart } from '@flotilla/protocol/internal';
+import type { GroupStart, WatchMessage } from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { LinkWatch, WatchReply } from '../connection/link-watches.js';
 import type { NodeLink } from '../connection/node-link.js';

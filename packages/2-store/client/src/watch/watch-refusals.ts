@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { exceedsWatches } from '../request/retry-rules.js';
 

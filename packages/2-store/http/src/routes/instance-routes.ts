@@ -3,13 +3,13 @@ import { utf8Encode } from '@flotilla/bytes';
 import { callerPartsOf, ClientCaller, showInstance } from '@flotilla/client/internal/machine';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
-import { rangeOperation } from '@flotilla/protocol';
 import {
   headKeyOf,
   INDEX_ROOT,
   instanceOfHead,
   instancesPrefix,
   prefixRange,
+  rangeOperation,
   RESERVED_PREFIX,
 } from '@flotilla/protocol/internal';
 import * as v from 'valibot';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { fromBase64Url, toBase64Url, utf8Decode } from '@flotilla/bytes/internal';
+import { fromBase64Url, toBase64Url, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Keyspace, Lock } from '@flotilla/client';
 import { borrowLock, describeLock, handOverLock, holderOf, LockKeys } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';

@@ -1,5 +1,4 @@
-import { compare } from '@flotilla/bytes';
-import { fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
+import { compare, fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
 import type { Keyspace } from '@flotilla/client';
 import { keyAfter, prefixEnd } from '@flotilla/protocol/internal';
 import * as v from 'valibot';

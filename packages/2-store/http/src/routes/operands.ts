@@ -1,5 +1,4 @@
-import type { Relation } from '@flotilla/client';
-import { exactNumber } from '@flotilla/client/internal';
+import { exactNumber, type Relation } from '@flotilla/client/internal';
 import { shown } from '@flotilla/errors/internal';
 import { unprocessable } from '../refusals.js';
 

@@ -1,6 +1,5 @@
 // Routes that count a search of instances and follow it, and what they share with the listing of a page.
-import type { Keyspace, Listing, Page, Search } from '@flotilla/client';
-import { linkedAbort } from '@flotilla/client/internal';
+import { type Keyspace, linkedAbort, type Listing, type Page, type Search } from '@flotilla/client/internal';
 import { boundsOf, ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
 import { isError, shown, shutdown } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';

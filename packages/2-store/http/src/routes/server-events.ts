@@ -1,6 +1,5 @@
 // What all streams of server-sent events share: limits, keep-alives, and their end with the token.
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { onAbort, type Runtime, type Timer } from '@flotilla/runtime';
 import { type EventStream, jsonLine, READER_MS, type Reply, reply } from '../exchange.js';
 import { errorJson } from '../refusals.js';

@@ -1,14 +1,13 @@
 // An operator's routes for the tenants of databases. Their commands and queries use the routes of machines.
 import { utf8Encode } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
+import { FlotillaError, shown } from '@flotilla/errors/internal';
 import { type MachinesReport, releaseTotals, rolloutTotals } from '@flotilla/kv/internal/endpoint';
-import { rangeOperation } from '@flotilla/protocol';
 import {
   DEFAULT_MACHINE,
   deleteRangeOperation,
   headKeyOf,
   prefixRange,
+  rangeOperation,
   RESERVED_PREFIX,
 } from '@flotilla/protocol/internal';
 import * as v from 'valibot';

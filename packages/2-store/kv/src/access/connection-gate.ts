@@ -14,8 +14,7 @@ import {
   type Rights,
   spansMachines,
 } from '@flotilla/protocol/internal';
-import type { RemoteIdentity } from '@flotilla/transport';
-import { certificateRole } from '@flotilla/transport/internal';
+import { certificateRole, type RemoteIdentity } from '@flotilla/transport/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
 import { keyspaceDropped } from '../store/named-keyspaces.js';
 import { type AccessRequest, authorize, isAllowed } from './authorize.js';

@@ -1,9 +1,7 @@
 import type { MetricFamily } from '@flotilla/cluster';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { unauthorized } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import type { KeyspaceEntry, TokenVerifier } from '@flotilla/protocol/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { BoundedCache } from '@flotilla/runtime/internal';
+import { BoundedCache, type Runtime } from '@flotilla/runtime/internal';
 import { TurnQueue } from '../endpoint/turn-queue.js';
 import { SubjectMeters } from './subject-meter.js';
 import { TokensInUse } from './tokens-in-use.js';

@@ -1,6 +1,5 @@
 // The next holder of a lock ends the permits of the former one, which may be in any keyspace (docs/internals/store.md).
-import type { Command, PutOperation } from '@flotilla/protocol';
-import { NOBODY, reservedKindOf, toOneByteString } from '@flotilla/protocol/internal';
+import { type Command, NOBODY, type PutOperation, reservedKindOf, toOneByteString } from '@flotilla/protocol/internal';
 
 const RECORD = /(?:^| )[rw] (\d+)$/;
 

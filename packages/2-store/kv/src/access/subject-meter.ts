@@ -1,7 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
-import { limitExceeded } from '@flotilla/errors/internal';
-import type { Command, SubjectLimits } from '@flotilla/protocol';
-import { hasRange, type VerifiedToken } from '@flotilla/protocol/internal';
+import { FlotillaError, limitExceeded } from '@flotilla/errors/internal';
+import { type Command, hasRange, type SubjectLimits, type VerifiedToken } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { JobClock } from '../endpoint/job-clock.js';
 

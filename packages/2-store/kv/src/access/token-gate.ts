@@ -1,10 +1,9 @@
-import type { ErrorCode, FlotillaError } from '@flotilla/errors';
-import { tokenExpired } from '@flotilla/errors/internal';
-import type { Command } from '@flotilla/protocol';
+import { type ErrorCode, type FlotillaError, tokenExpired } from '@flotilla/errors/internal';
 import {
   ANY_VERSION,
   type Batch,
   type CallOperation,
+  type Command,
   decodeBatch,
   DIRECTORY_KEYSPACE,
   encodeBatch,

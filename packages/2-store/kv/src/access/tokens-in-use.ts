@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError, tokenExpired } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError, tokenExpired } from '@flotilla/errors/internal';
 import type { TokenVerifier, VerifiedToken } from '@flotilla/protocol/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 

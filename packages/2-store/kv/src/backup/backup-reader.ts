@@ -1,8 +1,6 @@
-import { ByteReader, compare, concat, crc32c, MalformedBytes } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { ByteReader, compare, concat, crc32c, decode, MalformedBytes } from '@flotilla/bytes/internal';
 import { ACCESS_STATE, type AccessState } from '@flotilla/cluster/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, incompatibleVersion, invalidArgument } from '@flotilla/errors/internal';
 import {
   BACKUP_MAGIC,
   BACKUP_VERSION,

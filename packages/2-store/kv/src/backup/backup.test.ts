@@ -1,8 +1,6 @@
-import { ByteWriter, crc32c, equals } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { ByteWriter, crc32c, equals, fromHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { encodeCommand, putOperation } from '@flotilla/protocol';
-import { type StoredPair, writeStoredPair } from '@flotilla/protocol/internal';
+import { encodeCommand, putOperation, type StoredPair, writeStoredPair } from '@flotilla/protocol/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

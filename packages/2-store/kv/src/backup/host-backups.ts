@@ -1,5 +1,4 @@
-import type { ErasureReport } from '@flotilla/protocol';
-import type { PointAnswer } from '@flotilla/protocol/internal';
+import type { ErasureReport, PointAnswer } from '@flotilla/protocol/internal';
 
 /** The admin operations on automatic backups, which the host of an endpoint runs. */
 export interface HostBackups {

@@ -1,8 +1,7 @@
 import { type Peers, servicesOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { Moment } from '@flotilla/protocol/internal';
-import type { RoutingTable } from '@flotilla/routing';
-import { offspringOf, routedGroups } from '@flotilla/routing/internal';
+import { offspringOf, routedGroups, type RoutingTable } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { quorumLost } from '../endpoint/refusals.js';
 import type { MomentContext, MomentParticipant } from './moment-participant.js';

@@ -1,5 +1,4 @@
-import { SessionStateMachine, type StateMachine } from '@flotilla/cluster';
-import type { RestoreClusterOptions } from '@flotilla/cluster/internal';
+import { type RestoreClusterOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster/internal';
 import type { StoredPair } from '@flotilla/protocol/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { BackupPart } from './backup-reader.js';

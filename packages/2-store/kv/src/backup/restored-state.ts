@@ -1,6 +1,5 @@
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import { type FlotillaError, internalError } from '@flotilla/errors/internal';
 import { NO_DEADLINE, type StoredPair } from '@flotilla/protocol/internal';
 import { deadlineOf } from '../expiry/key-expiry.js';
 import { KEY_BYTES } from '../store/key-index.js';

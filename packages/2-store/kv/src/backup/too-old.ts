@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 
 export function tooOld(node: number): FlotillaError {

@@ -1,8 +1,6 @@
 // The admin operations for tokens and revocations.
-import { toHex } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import { ACCESS_STATE, accessOf, changeAccess } from '@flotilla/cluster/internal';
+import { encode, toHex } from '@flotilla/bytes/internal';
+import { ACCESS_STATE, accessOf, changeAccess, type ClusterNode } from '@flotilla/cluster/internal';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { AdminRequest, PublicTokenKey, TokensReport } from '@flotilla/protocol';
 import { delay, type Runtime } from '@flotilla/runtime';

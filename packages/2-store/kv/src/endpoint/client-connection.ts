@@ -1,5 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
 import {
+  FlotillaError,
   invalidArgument,
   isError,
   overloaded,
@@ -18,8 +18,7 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello } from '@flotilla/wire';
-import { hasCapability } from '@flotilla/wire/internal';
+import { decodeHello, hasCapability } from '@flotilla/wire/internal';
 import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import { type ClientKind, clientKindOf, type ClientLimit } from './client-limit.js';

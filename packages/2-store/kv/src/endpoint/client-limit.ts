@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { overloaded } from '@flotilla/errors/internal';
+import { type FlotillaError, overloaded } from '@flotilla/errors/internal';
 import type { RemoteIdentity } from '@flotilla/transport';
 import { hasCapability } from '@flotilla/wire/internal';
 import { rightsBeforeToken } from '../access/connection-gate.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { WatchMessage } from '@flotilla/protocol';
 import { invalidCommand, SHARDED_KEYSPACE, type WatchMoreMessage } from '@flotilla/protocol/internal';
 import type { ConnectionGate } from '../access/connection-gate.js';

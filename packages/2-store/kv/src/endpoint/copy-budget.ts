@@ -1,7 +1,6 @@
 import type { WriteBudget } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
-import type { Command } from '@flotilla/protocol';
-import { vshardOfCommand } from '@flotilla/protocol/internal';
+import { type Command, vshardOfCommand } from '@flotilla/protocol/internal';
 
 /** A larger transaction is a write like any other, even if it grants a lease. */
 const LEASE_COMMAND_BYTES_MAX = 4_096;

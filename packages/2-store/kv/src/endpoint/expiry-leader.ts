@@ -1,6 +1,5 @@
 import type { UncopiedSink } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import { type Command, encodeCommand } from '@flotilla/protocol';
 import { fromOneByteString, type KeyCheckpointOperation, keyspacePrefixLength } from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';

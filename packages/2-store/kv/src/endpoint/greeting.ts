@@ -1,5 +1,4 @@
-import type { ClusterMap, GroupLeader } from '@flotilla/protocol';
-import { encodeClusterMap, encodeGreeting } from '@flotilla/protocol/internal';
+import { type ClusterMap, encodeClusterMap, encodeGreeting, type GroupLeader } from '@flotilla/protocol/internal';
 import { hasCapability } from '@flotilla/wire/internal';
 import type { FullNode } from './endpoint-node.js';
 import { isOlderClient, olderMap } from './older-clients.js';

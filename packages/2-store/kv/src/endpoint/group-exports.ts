@@ -1,7 +1,5 @@
-import { ByteWriter } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, notReady, overloaded } from '@flotilla/errors/internal';
+import { ByteWriter, encode } from '@flotilla/bytes/internal';
+import { type FlotillaError, incompatibleVersion, notReady, overloaded } from '@flotilla/errors/internal';
 import {
   encodeExportPage,
   type ExportPage,

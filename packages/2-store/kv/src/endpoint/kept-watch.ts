@@ -1,6 +1,5 @@
 import { equals } from '@flotilla/bytes';
-import type { KeyRange, WatchMessage } from '@flotilla/protocol';
-import type { GroupStart } from '@flotilla/protocol/internal';
+import type { GroupStart, KeyRange, WatchMessage } from '@flotilla/protocol/internal';
 
 /** A client watches the same range in each group, and so does the next visitor of a crowd. They share one copy. */
 let lastRange: KeyRange | undefined;

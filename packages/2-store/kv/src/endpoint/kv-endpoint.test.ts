@@ -1,9 +1,14 @@
 import { isFlotillaError } from '@flotilla/errors';
 import {
   ALL_KEYS,
+  answerOf,
   type CommandAnswer,
   decodeAnswer,
   decodeClusterMap,
+  decodeJsonReply,
+  decodeReply,
+  deleteRangeOperation,
+  encodeAdminRequest,
   encodeCommand,
   encodeMapRequest,
   type KeyRange,
@@ -13,13 +18,6 @@ import {
   rangeOperation,
   VALUE_BYTES_MAX,
   type WatchMessage,
-} from '@flotilla/protocol';
-import {
-  answerOf,
-  decodeJsonReply,
-  decodeReply,
-  deleteRangeOperation,
-  encodeAdminRequest,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';

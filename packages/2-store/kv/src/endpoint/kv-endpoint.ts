@@ -1,7 +1,5 @@
-import { servicesOf } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { shutdown } from '@flotilla/errors/internal';
-import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
+import { type ClusterNode, type MetricFamily, servicesOf } from '@flotilla/cluster/internal';
+import { type FlotillaError, shutdown } from '@flotilla/errors/internal';
 import { isMovableKeyspace } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

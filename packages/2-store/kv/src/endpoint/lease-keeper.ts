@@ -1,12 +1,9 @@
-import type { LeaderChange } from '@flotilla/cluster';
-import type { UncopiedSink } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import type { LeaderChange, UncopiedSink } from '@flotilla/cluster/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, type LeaseListAnswer, type LeaseState } from '@flotilla/protocol';
 import { fromOneByteString, keyspacePrefixLength, LEASES_AT_ONCE_MAX } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
-import { encodeSessionEnvelope } from '@flotilla/wire';
-import { FeatureLevel } from '@flotilla/wire/internal';
+import { encodeSessionEnvelope, FeatureLevel } from '@flotilla/wire/internal';
 import { groupTimeAt, type Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
 import type { LeaseTable } from '../lease/lease-table.js';

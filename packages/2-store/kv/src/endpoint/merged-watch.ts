@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { WatchMessage } from '@flotilla/protocol';
-import type { GroupStart } from '@flotilla/protocol/internal';
+import type { GroupStart, WatchMessage } from '@flotilla/protocol/internal';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';
 import { ConnectionWatch } from './connection-watch.js';
 import type { Adopt, Sleeper } from './group-watches.js';

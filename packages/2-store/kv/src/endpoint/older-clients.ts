@@ -1,6 +1,5 @@
 // Clients before release 0.7 compute the group of a keyspace from its id, and cannot read where keyspaces have moved.
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterMap, WatchMessage } from '@flotilla/protocol';
 import {
   decodeCommand,
@@ -10,8 +9,7 @@ import {
   type ReadMessage,
 } from '@flotilla/protocol/internal';
 import type { RoutingTable } from '@flotilla/routing';
-import { decodeSessionEnvelope } from '@flotilla/wire';
-import { hasCapability } from '@flotilla/wire/internal';
+import { decodeSessionEnvelope, hasCapability } from '@flotilla/wire/internal';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 
 export function isOlderClient(hello: Uint8Array): boolean {

@@ -1,6 +1,5 @@
 import type { ReadSink } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { aborted, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { Command, CommandAnswer, LeaseReadOperation, RangeOperation } from '@flotilla/protocol';
 import {
   checkCommand,

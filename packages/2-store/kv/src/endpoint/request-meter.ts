@@ -1,5 +1,4 @@
-import { DurationHistogram, type MetricFamily, type MetricSample } from '@flotilla/cluster';
-import { histogramSamples } from '@flotilla/cluster/internal';
+import { DurationHistogram, histogramSamples, type MetricFamily, type MetricSample } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';

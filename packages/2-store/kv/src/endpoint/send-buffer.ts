@@ -1,7 +1,6 @@
 import { isError, overloaded } from '@flotilla/errors/internal';
 import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '@flotilla/protocol/internal';
-import type { Connection } from '@flotilla/transport';
-import { defaultTransportLimits, FrameScheduler } from '@flotilla/transport/internal';
+import { type Connection, defaultTransportLimits, FrameScheduler } from '@flotilla/transport/internal';
 import type { TurnQueue } from './turn-queue.js';
 
 const RESOLVED = Promise.resolve();

@@ -1,5 +1,4 @@
-import type { SessionStateMachine } from '@flotilla/cluster';
-import { DEFAULT_SESSION_LIMITS } from '@flotilla/cluster/internal';
+import { DEFAULT_SESSION_LIMITS, type SessionStateMachine } from '@flotilla/cluster/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import { OWNER_BYTES } from '../access/subject-sessions.js';

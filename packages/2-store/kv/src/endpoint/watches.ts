@@ -1,12 +1,12 @@
 import type { LeaderChange } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import type { WatchMessage } from '@flotilla/protocol';
 import {
   checkKeyspace,
   checkRange,
   reservedKindOf,
   SHARDED_KEYSPACE,
   vshardOfRange,
+  type WatchMessage,
 } from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Watcher } from '../watch/watch-hub.js';

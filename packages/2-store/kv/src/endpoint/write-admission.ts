@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { aborted, overloaded } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError, overloaded } from '@flotilla/errors/internal';
 import { Heap } from '@flotilla/runtime/internal';
 import type { FullNode } from './endpoint-node.js';
 import type { Requester } from './pending-requests.js';

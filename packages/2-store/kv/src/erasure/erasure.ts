@@ -6,8 +6,7 @@ import {
   servicesOf,
 } from '@flotilla/cluster/internal';
 import { notReady, shutdown, toFlotillaError } from '@flotilla/errors/internal';
-import type { ErasureReport } from '@flotilla/protocol';
-import { invalidCommand } from '@flotilla/protocol/internal';
+import { type ErasureReport, invalidCommand } from '@flotilla/protocol/internal';
 import { offspringOf, routedGroups } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';

@@ -1,12 +1,9 @@
-import { ByteReader } from '@flotilla/bytes';
-import { encode, varint } from '@flotilla/bytes/internal';
+import { ByteReader, encode, varint } from '@flotilla/bytes/internal';
 import { encodeResultErasure, type MemberServices } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
-import { type Command, encodeCommand } from '@flotilla/protocol';
-import { keyspacePrefix, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import { type Command, encodeCommand, keyspacePrefix, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
-import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
-import { FeatureLevel } from '@flotilla/wire/internal';
+import { encodeSessionEnvelope, type ExpiredSession, FeatureLevel } from '@flotilla/wire/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { hasCompactedVersions } from '../endpoint/history-compactor.js';

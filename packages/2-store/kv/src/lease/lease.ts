@@ -1,5 +1,4 @@
-import type { Command, Operation } from '@flotilla/protocol';
-import { NO_DEADLINE, NOBODY } from '@flotilla/protocol/internal';
+import { type Command, NO_DEADLINE, NOBODY, type Operation } from '@flotilla/protocol/internal';
 
 /** Memory of a lease without its keys, in bytes; an estimate for Node 24. */
 export const LEASE_BYTES = 280;

@@ -4,11 +4,11 @@ import {
   type CommandAnswer,
   decodeAnswer,
   encodeCommand,
+  leaseOfVshard,
   type Operation,
   putOperation,
   rangeOperation,
-} from '@flotilla/protocol';
-import { leaseOfVshard } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

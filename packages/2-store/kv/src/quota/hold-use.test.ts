@@ -1,6 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type Command, encodeCommand, putOperation } from '@flotilla/protocol';
-import { leaseOfVshard } from '@flotilla/protocol/internal';
+import { type Command, encodeCommand, leaseOfVshard, putOperation } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { expect, test } from 'vitest';
 import { KvGroups } from '../state-machine/kv-groups.js';

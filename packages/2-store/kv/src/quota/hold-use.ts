@@ -1,6 +1,6 @@
 // Recognises and counts holds: the marker keys with which an import pauses instances. See hold-allowance.ts.
-import type { Command } from '@flotilla/protocol';
 import {
+  type Command,
   HOLDS_FOLDER,
   isStoredMachineKey,
   keyspacePrefix,

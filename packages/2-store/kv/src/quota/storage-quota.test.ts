@@ -1,12 +1,12 @@
 import {
   ALL_KEYS,
   type Command,
+  deleteRangeOperation,
   encodeCommand,
   type Operation,
   putOperation,
   rangeOperation,
-} from '@flotilla/protocol';
-import { deleteRangeOperation } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import { quotaBounds } from './quota-bounds.js';
 import { type QuotaState, StorageQuota } from './storage-quota.js';

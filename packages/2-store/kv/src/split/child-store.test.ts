@@ -1,7 +1,6 @@
 import { concat, utf8Encode } from '@flotilla/bytes';
 import type { PinnedSnapshot } from '@flotilla/cluster';
-import { type Command, encodeCommand, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation } from '@flotilla/protocol/internal';
+import { type Command, deleteRangeOperation, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -1,5 +1,4 @@
-import type { Split, SplitHistory } from '@flotilla/routing';
-import { NO_SPLITS } from '@flotilla/routing/internal';
+import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing/internal';
 import { KvStore } from '../store/kv-store.js';
 import type { ForkedContents, KvStoreMemory, StoreContents } from '../store/store-contents.js';
 import { baseOf, type Version } from '../store/version.js';

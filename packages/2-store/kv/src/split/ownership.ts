@@ -1,7 +1,6 @@
-import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
-import type { Command } from '@flotilla/protocol';
+import { FlotillaError, notReady } from '@flotilla/errors/internal';
 import {
+  type Command,
   GROUP_WIDE_VSHARD,
   isMovableKeyspace,
   SHARDED_KEYSPACE,

@@ -1,8 +1,6 @@
 // The store runs no code of users. It passes calls and queries to a handler, which `@flotilla/machine` provides.
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import type { MissedReplica } from '@flotilla/cluster/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
+import type { ClusterNode, MissedReplica } from '@flotilla/cluster/internal';
 import type { Command } from '@flotilla/protocol';
 import type { CallOperation, QueryOperation, TopTenantReport, TopTenantsQuestion } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';

@@ -1,6 +1,5 @@
 import type { ClusterNode, SessionStateMachine, StateMachine } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import { commandVersion, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { StorageQuota } from '../quota/storage-quota.js';

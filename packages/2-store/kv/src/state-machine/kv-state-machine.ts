@@ -1,10 +1,9 @@
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { crc32c } from '@flotilla/bytes';
-import type { CommandAnswer } from '@flotilla/protocol';
 import {
   checkCommand,
+  type CommandAnswer,
   commandVersion,
   decodeCommand,
   encodeAnswer,

@@ -1,6 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import type { Command } from '@flotilla/protocol';
-import { keyspacePrefix, prefixRange, toOneByteString } from '@flotilla/protocol/internal';
+import { type Command, keyspacePrefix, prefixRange, toOneByteString } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hasMissedNothing, noteOfDeletes } from './compacted-deletes.js';

@@ -7,8 +7,7 @@
 // release 0.8, it begins anew.
 import { type Codec, decode, encode, struct, varint, versioned } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import type { Command } from '@flotilla/protocol';
-import type { WatchSpec } from '@flotilla/protocol/internal';
+import type { Command, WatchSpec } from '@flotilla/protocol/internal';
 import {
   addDelete,
   addDeletesLike,

@@ -3,8 +3,7 @@
 //
 // A key is cut into words, and a word into segments: its first character, its second, and its rest. Deleted keys must
 // leave the disks, so the tree has only a 16-bit hash of each rest.
-import { crc32c } from '@flotilla/bytes';
-import { type Codec, convert, mapOf, struct, varint } from '@flotilla/bytes/internal';
+import { type Codec, convert, crc32c, mapOf, struct, varint } from '@flotilla/bytes/internal';
 import { fromOneByteString, keyspacePrefix } from '@flotilla/protocol/internal';
 import type { CompositeRange } from './key-index.js';
 

@@ -1,5 +1,4 @@
-import type { KeyRange } from '@flotilla/protocol';
-import { isOpenEnd, keyspacePrefix, toOneByteString } from '@flotilla/protocol/internal';
+import { isOpenEnd, type KeyRange, keyspacePrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { type RowOrder, SortedRows } from './sorted-rows.js';
 import type { VersionTable } from './version-table.js';
 import { NO_ROW, type Version } from './version.js';

@@ -1,7 +1,6 @@
 import { invariant } from '@flotilla/errors';
 import { keyspaceOfKey, NO_DEADLINE } from '@flotilla/protocol/internal';
-import type { Split, SplitHistory } from '@flotilla/routing';
-import { NO_SPLITS } from '@flotilla/routing/internal';
+import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing/internal';
 import { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { LeaseTable } from '../lease/lease-table.js';
 import { HoldUse } from '../quota/hold-use.js';

@@ -1,5 +1,4 @@
 import { compare, utf8Encode } from '@flotilla/bytes';
-import { rangeOperation } from '@flotilla/protocol';
 import {
   behind,
   buildsPrefix,
@@ -13,6 +12,7 @@ import {
   keyspacePrefix,
   listedFormOf,
   prefixEnd,
+  rangeOperation,
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';

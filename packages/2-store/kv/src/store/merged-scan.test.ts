@@ -1,6 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { ALL_KEYS, type RangeOperation, rangeOperation } from '@flotilla/protocol';
-import { RANGE_PAGE_BYTES } from '@flotilla/protocol/internal';
+import { ALL_KEYS, RANGE_PAGE_BYTES, rangeOperation, type RangeOperation } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compositeRange } from './key-index.js';

@@ -1,6 +1,5 @@
 import { crc32c } from '@flotilla/bytes';
-import type { KeyRange } from '@flotilla/protocol';
-import { SHARDED_KEYSPACE } from '@flotilla/protocol/internal';
+import { type KeyRange, SHARDED_KEYSPACE } from '@flotilla/protocol/internal';
 import { compositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import { versionAt } from './version.js';

@@ -1,5 +1,4 @@
-import { putOperation, rangeOperation } from '@flotilla/protocol';
-import { checkCommand } from '@flotilla/protocol/internal';
+import { checkCommand, putOperation, rangeOperation } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyCommand, anyRangeOperation } from '../../../protocol/test/arbitraries.js';

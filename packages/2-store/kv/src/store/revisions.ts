@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 
 /*
  * A group that lost writes cannot know which revisions its clients have seen, nor how often the same data was restored

@@ -1,8 +1,6 @@
-import { concat, toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { concat, fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import { deleteRangeOperation, putOperation, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { executeCommand } from './command-execution.js';

@@ -1,16 +1,14 @@
 import { bulkCrc32c, ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
-import { VALUE_BYTES_MAX } from '@flotilla/protocol';
+import { FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 import {
   CLOCK_ORIGINS,
   NO_DEADLINE,
   OWNER_LENGTH_MAX,
   STORED_KEY_BYTES_MAX,
   toOneByteString,
+  VALUE_BYTES_MAX,
 } from '@flotilla/protocol/internal';
-import { SplitHistory } from '@flotilla/routing';
-import { NO_SPLITS } from '@flotilla/routing/internal';
+import { NO_SPLITS, SplitHistory } from '@flotilla/routing/internal';
 import type { KeyTime } from '../expiry/key-time.js';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { KvStore } from './kv-store.js';

@@ -1,6 +1,5 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import type { KeyValue } from '@flotilla/protocol';
-import { keyspacePrefixLength, NO_DEADLINE, toOneByteString } from '@flotilla/protocol/internal';
+import { keyspacePrefixLength, type KeyValue, NO_DEADLINE, toOneByteString } from '@flotilla/protocol/internal';
 import { deletedAt, HAS_DEADLINE, RECORD_DELETE, writeRecordHead } from './version-record.js';
 
 /** Memory that a version takes beside its key and its value, in bytes: its numbers, its row, and references to that. */

@@ -1,5 +1,4 @@
-import type { WatchEvent } from '@flotilla/protocol';
-import { encodeWith, writeWatchEvent } from '@flotilla/protocol/internal';
+import { encodeWith, type WatchEvent, writeWatchEvent } from '@flotilla/protocol/internal';
 import type { KvStore } from '../store/kv-store.js';
 import { keyValueOf, type Version } from '../store/version.js';
 

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { FlotillaError, notReady } from '@flotilla/errors/internal';
 import { isStoredMachineKey, type WatchSpec } from '@flotilla/protocol/internal';
 import type { SplitHistory } from '@flotilla/routing';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';

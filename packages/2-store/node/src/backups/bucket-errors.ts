@@ -1,6 +1,5 @@
 import { archivedObject } from '@flotilla/backups/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { invalidConfig, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
 import type { BucketKeys } from '@flotilla/protocol/internal';
 import { printable } from '../log/printable.js';
 import { URL_FORMS } from './bucket-address.js';

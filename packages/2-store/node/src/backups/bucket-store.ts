@@ -1,6 +1,5 @@
 import type { ByteRange, Listing, ObjectStore, StoredObject } from '@flotilla/backups/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { unexpectedResponse } from '@flotilla/errors/internal';
+import { isFlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 import type { BucketCredentials } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type BucketAddress, type BucketForm, URL_FORMS } from './bucket-address.js';

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { aborted } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError, isFlotillaError } from '@flotilla/errors/internal';
 
 /** The time limit of a call that moves no data. */
 export const CALL_MS = 30_000;

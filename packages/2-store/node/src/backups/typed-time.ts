@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 import { inStandardOrder } from './time-spellings.js';
 import { DAY_MS, isTimeZone, localZone, momentsAt, wallClockAt } from './time-zones.js';
 import { offsetOfAbbreviation } from './zone-abbreviations.js';

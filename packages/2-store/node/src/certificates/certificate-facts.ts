@@ -1,6 +1,5 @@
 import { createHash, X509Certificate } from 'node:crypto';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, invalidConfig } from '@flotilla/errors/internal';
+import { invalidArgument, invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
 import { type CertificateClaims, certificateClaims } from '@flotilla/transport';
 import {
   type CertificateRole as ClientRole,

@@ -1,8 +1,7 @@
 // Only `flotilla cert` loads this file. The X.509 library needs this polyfill before it loads.
 import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import {
   type CertificateRole,
   CLIENT_CERTIFICATE_NAME,

@@ -1,18 +1,16 @@
 import {
   type CallOptions,
-  RaftNode,
-  type RaftNodeOptions,
-  type ReadinessCheck,
-  type Submitted,
-  type WaitOptions,
-  type Readiness,
-} from '@flotilla/cluster';
-import {
   damageEvent,
   type HealingGuide,
   type NodeSetup,
   ONLY_GROUP,
   type PeerRequests,
+  RaftNode,
+  type RaftNodeOptions,
+  type Readiness,
+  type ReadinessCheck,
+  type Submitted,
+  type WaitOptions,
 } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';

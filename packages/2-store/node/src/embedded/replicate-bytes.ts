@@ -1,5 +1,4 @@
-import type { RaftNodeOptions, StateMachine } from '@flotilla/cluster';
-import type { HealingGuide } from '@flotilla/cluster/internal';
+import type { HealingGuide, RaftNodeOptions, StateMachine } from '@flotilla/cluster/internal';
 import { invalidArgument, isMap, record } from '@flotilla/errors/internal';
 import { readCredentials } from '../certificates/read-credentials.js';
 import type { EmbeddedOptions } from './embedded-options.js';

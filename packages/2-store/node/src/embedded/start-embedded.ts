@@ -1,12 +1,12 @@
 import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotilla/cluster';
 import { groupStopped, knownOptions, whenVoting } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
 import {
   check,
   checkOptions,
   FLAG,
   FUNCTION,
   invalidConfig,
+  isFlotillaError,
   LIST,
   oneOf,
   POSITIVE,

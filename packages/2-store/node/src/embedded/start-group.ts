@@ -1,7 +1,5 @@
-import type { RaftNodeOptions } from '@flotilla/cluster';
-import type { HealingGuide } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import type { HealingGuide, RaftNodeOptions } from '@flotilla/cluster/internal';
+import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { CleanupStack, closeInOrder } from '../cleanup-stack.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { openResources } from '../server/open-resources.js';

@@ -1,6 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import type { Readiness } from '@flotilla/cluster';
-import { checkWait } from '@flotilla/cluster/internal';
+import { checkWait, type Readiness } from '@flotilla/cluster/internal';
 import { aborted, shutdown, SIGNAL, timedOut } from '@flotilla/errors/internal';
 import { onAbort, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

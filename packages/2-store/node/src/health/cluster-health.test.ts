@@ -1,5 +1,4 @@
-import type { NodeAnswer } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
 import { describe, expect, test } from 'vitest';
 import { answersOf, everywhere, inGroup1, type Scene, THREE } from '../../test/health-scene.js';
 import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';

@@ -1,5 +1,4 @@
-import type { NodeAnswer } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
 import { backupProblems } from './backup-problems.js';
 import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';

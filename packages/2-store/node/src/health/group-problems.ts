@@ -1,7 +1,6 @@
 import type { GroupSummary, NodeReport } from '@flotilla/client';
 import { FeatureLevel } from '@flotilla/protocol/internal';
-import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
-import { METADATA_VOTERS_MAX } from '@flotilla/routing/internal';
+import { METADATA_GROUP, METADATA_VOTERS_MAX, VSHARD_COUNT } from '@flotilla/routing/internal';
 import { latestReport } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 

@@ -1,8 +1,7 @@
 import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
 import { reasonOf } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { FILL } from '@flotilla/routing/internal';
+import { FILL, METADATA_GROUP } from '@flotilla/routing/internal';
 import type { CertificateStatus } from '../certificates/certificate-reloader.js';
 import type { MemoryStatus } from '../server/data-memory.js';
 import type { DiskStatus } from '../server/folder-watch.js';

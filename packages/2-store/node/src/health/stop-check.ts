@@ -1,5 +1,4 @@
-import type { GroupSummary, NodeAnswer } from '@flotilla/client';
-import { groupsOf } from '@flotilla/client/internal';
+import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/internal';
 import { rolloutTotals } from '@flotilla/kv/internal/endpoint';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { latestReport, reportsOf } from './known-nodes.js';

@@ -1,5 +1,4 @@
-import { DurationHistogram, type MetricFamily } from '@flotilla/cluster';
-import { histogramSamples } from '@flotilla/cluster/internal';
+import { DurationHistogram, histogramSamples, type MetricFamily } from '@flotilla/cluster/internal';
 import { gauge } from '@flotilla/kv/internal/endpoint';
 
 interface RouteCounts {

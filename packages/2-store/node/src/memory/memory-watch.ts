@@ -1,7 +1,6 @@
 import type { KvGroups } from '@flotilla/kv';
 import { dataLimitBytes } from '@flotilla/kv/internal/endpoint';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import type { ProcessMemory } from '@flotilla/runtime/internal';
+import type { ProcessMemory, Runtime, Timer } from '@flotilla/runtime/internal';
 import { MemoryInUse } from './memory-in-use.js';
 
 /** The next measurement comes before the process could fill the free memory at this rate. */

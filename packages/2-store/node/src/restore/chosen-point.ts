@@ -7,8 +7,7 @@ import {
   type RestorePoint,
 } from '@flotilla/backups/internal';
 import type { FlotillaClient } from '@flotilla/client';
-import type { FlotillaError, Rule } from '@flotilla/errors';
-import { check, invalidArgument } from '@flotilla/errors/internal';
+import { check, type FlotillaError, invalidArgument, type Rule } from '@flotilla/errors/internal';
 import type { BackupPoint, PointChoice } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf } from '@flotilla/storage-node/internal';

@@ -1,6 +1,5 @@
 import { dirname } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { storageError } from '@flotilla/storage-node/internal';
 
 /** Why a file cannot be opened, by the codes that point to its name and not to the disk. */

@@ -1,7 +1,6 @@
 import type { ReadinessCheck } from '@flotilla/cluster';
 import type { KvGroups, QuotaState, QuotaUse } from '@flotilla/kv';
-import type { HostMemory } from '@flotilla/runtime';
-import { processMemory } from '@flotilla/runtime/internal';
+import { type HostMemory, processMemory } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Logger } from '../log/logger.js';
 import { collectGarbage } from '../memory/garbage-collection.js';

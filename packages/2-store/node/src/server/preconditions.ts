@@ -1,8 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { denoHere } from '../deno/deno.js';
 
 /**

@@ -1,7 +1,6 @@
 import type { BackupSettings } from '@flotilla/backups/internal';
-import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { requireSupportedDeno } from '@flotilla/runtime/internal';
-import { checkClusterConfig } from '@flotilla/cluster/internal';
+import { checkClusterConfig, type ClusterNodeConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';

@@ -1,8 +1,6 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { type LentClient, lendClient } from '@flotilla/client/internal';
+import { type FlotillaClient, lendClient, type LentClient } from '@flotilla/client/internal';
 import type { ClusterNode, MetricFamily, Readiness } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { groupsWithSessions, internalsOf } from '@flotilla/kv/internal/endpoint';
 import { CleanupStack } from '../cleanup-stack.js';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';

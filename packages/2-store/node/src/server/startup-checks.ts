@@ -1,8 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { parentOf, parseAddress } from '@flotilla/routing/internal';
+import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing/internal';
 import type { Logger } from '../log/logger.js';
 import { bindError } from './preconditions.js';
 import type { ServerConfig } from './server-config.js';

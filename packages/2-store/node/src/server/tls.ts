@@ -1,7 +1,6 @@
 import type { ClusterNode, ClusterNodeConfig, ClusterNodeOptions } from '@flotilla/cluster';
 import { spiffeIdsOf } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import {
   CertificateReloader,

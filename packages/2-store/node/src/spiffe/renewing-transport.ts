@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { awaitsRenewal, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { awaitsRenewal, isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection, Listener, Transport } from '@flotilla/transport';
 import { type CertifiedTransport, isSameTls, type TlsFiles } from '../transports/web-socket.js';
 

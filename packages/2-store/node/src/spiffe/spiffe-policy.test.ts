@@ -1,6 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { certificateClaims } from '@flotilla/transport';
-import { certificateRole } from '@flotilla/transport/internal';
+import { certificateClaims, certificateRole } from '@flotilla/transport/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Deviations, SvidAuthority } from '../../test/trust-domain.js';

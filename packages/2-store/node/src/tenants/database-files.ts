@@ -2,8 +2,7 @@
 import { type FileHandle, link, lstat, open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { toHex } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';
 import type { PageTarget, SourceFile } from '@flotilla/tenants/internal';

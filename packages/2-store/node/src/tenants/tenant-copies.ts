@@ -1,8 +1,7 @@
 // Copies tenants to and from ordinary SQLite files, for a member and for the command.
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration, RestoreReport } from '@flotilla/machine';
 import type { RestoreProgress } from '@flotilla/protocol/internal';
 import {

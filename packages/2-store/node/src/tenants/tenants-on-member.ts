@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
 import type { FlotillaClient, InstanceOptions, Tenants, TenantTypes } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { invariant } from '@flotilla/errors';
 import {
   check,
   checkOptionNames,
   checkOptions,
   DURATION,
   FUNCTION,
+  invariant,
   oneOf,
   PATH,
   type Rules,

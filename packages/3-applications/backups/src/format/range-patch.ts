@@ -1,5 +1,4 @@
-import { ByteWriter, compare } from '@flotilla/bytes';
-import { blob, type Codec, list, mapOf, struct, utf8, varint } from '@flotilla/bytes/internal';
+import { blob, ByteWriter, type Codec, compare, list, mapOf, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { readStoredPairs, type StoredPair, writeStoredPair } from '@flotilla/protocol/internal';
 
 /** What one run has changed in a range. A pair with a new value is both removed and added. */

@@ -1,8 +1,6 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { linkedAbort, pause } from '@flotilla/client/internal';
+import { type FlotillaClient, linkedAbort, pause } from '@flotilla/client/internal';
 import { hasLevel, statusesOf } from '@flotilla/client/internal/backup';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { FeatureLevel, type PointAnswer } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { OwnPages } from '@flotilla/tenants/internal';

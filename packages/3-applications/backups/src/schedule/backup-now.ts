@@ -1,7 +1,5 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { callerOf } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { callerOf, type FlotillaClient } from '@flotilla/client/internal';
+import { isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { PointAnswer } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { BackupsReport } from './backup-settings.js';

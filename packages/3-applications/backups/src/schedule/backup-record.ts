@@ -1,7 +1,6 @@
 import { equals, toHex } from '@flotilla/bytes';
 import { type Codec, decode, encode, list, optional, struct, utf8, varint, versioned } from '@flotilla/bytes/internal';
-import type { FlotillaClient, Keyspace, Lock } from '@flotilla/client';
-import { inScope } from '@flotilla/client/internal';
+import { type FlotillaClient, inScope, type Keyspace, type Lock } from '@flotilla/client/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { upkeepKeyspace } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidConfig, isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { isOfKey, isUnreadable } from '../format/backup-errors.js';
 import { byName, randomToken, seriesName } from '../format/object-names.js';
 import { type ListedIndex, listSeries, Series } from '../store/series.js';

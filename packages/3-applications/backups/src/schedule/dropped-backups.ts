@@ -1,6 +1,5 @@
 // A deploy that loses the option must not end the backups in silence.
-import { equals, utf8Encode } from '@flotilla/bytes';
-import { type Codec, decode } from '@flotilla/bytes/internal';
+import { type Codec, decode, equals, utf8Encode } from '@flotilla/bytes/internal';
 import type { FlotillaClient } from '@flotilla/client';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { RESERVED_PREFIX } from '@flotilla/protocol/internal';

@@ -1,6 +1,5 @@
 // What a restored cluster owes to the clusters before it.
-import { utf8Encode } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
+import { encode, utf8Encode } from '@flotilla/bytes/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { keyspacePrefix, type StoredPair, upkeepKeyspace } from '@flotilla/protocol/internal';
 import { isOfKey, isUnreadable } from '../format/backup-errors.js';

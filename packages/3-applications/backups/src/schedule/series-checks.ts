@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BackupPlace } from '../store/backup-place.js';
 import { listSeries } from '../store/series.js';

@@ -1,5 +1,4 @@
-import { equals } from '@flotilla/bytes';
-import { type Codec, decode, encode } from '@flotilla/bytes/internal';
+import { type Codec, decode, encode, equals } from '@flotilla/bytes/internal';
 import { damagedObject } from '../format/backup-errors.js';
 import type { IndexContent } from '../format/index-format.js';
 import { parseIndexName } from '../format/object-names.js';

@@ -1,5 +1,4 @@
-import { concat, equals, utf8Encode } from '@flotilla/bytes';
-import { decode, encode } from '@flotilla/bytes/internal';
+import { concat, decode, encode, equals, utf8Encode } from '@flotilla/bytes/internal';
 import { checkSize, unsupportedVersion } from '@flotilla/errors/internal';
 import { HASH_BYTES } from '@flotilla/tenants/internal';
 import { damagedObject, wrongKey } from '../format/backup-errors.js';

@@ -1,5 +1,4 @@
-import { equals } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { decode, equals } from '@flotilla/bytes/internal';
 import type { MomentSource } from '@flotilla/client/internal/backup';
 import { malformed } from '@flotilla/errors/internal';
 import {

@@ -1,6 +1,5 @@
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import { utf8Encode } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
+import { encode, utf8Encode } from '@flotilla/bytes/internal';
 import { unreachable } from '@flotilla/errors/internal';
 import {
   type ExportPart,

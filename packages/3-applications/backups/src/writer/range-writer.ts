@@ -1,5 +1,4 @@
-import { equals } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
+import { encode, equals } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { readStoredPairs } from '@flotilla/protocol/internal';
 import { BUNDLE, bundlePrefix } from '../format/entries.js';

@@ -8,8 +8,7 @@ import {
   newestAccess,
   statusesOf,
 } from '@flotilla/client/internal/backup';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 
 /** The error for an instance whose keys a client has overwritten or deleted. */
 export function damagedInstance(what: string, cause?: unknown): FlotillaError<'InvalidArgument'> {

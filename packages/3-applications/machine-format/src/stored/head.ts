@@ -1,5 +1,4 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 import { damagedInstance } from './damage.js';

@@ -1,7 +1,6 @@
 // Clients call tenants as they would call the instances of a machine.
 import { ByteReader } from '@flotilla/bytes';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, isFlotillaError, limitExceeded } from '@flotilla/errors/internal';
 
 /** The first byte of a head that is the record of a tenant. */
 export const TENANT_HEAD_FORMAT = 3;

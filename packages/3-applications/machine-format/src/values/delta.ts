@@ -1,7 +1,6 @@
 // A delta builds new bytes from earlier ones, by copies and insertions as in VCDIFF (RFC 3284). The libraries for that
 // try many matches at each place, which takes seconds for repetitive data. This tries one, so its time is linear.
-import { type ByteReader, ByteWriter } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { type ByteReader, ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { COMMAND_ANSWER_BYTES_MAX } from '@flotilla/protocol/internal';
 

@@ -1,7 +1,6 @@
 // UTF-8 has no bytes for half of a surrogate pair, as `slice` leaves of an emoji. WTF-8 gives it the three bytes of its
 // number (Sapin, "The WTF-8 encoding"). Clients before release 0.8 read those as U+FFFD, and go on.
-import { concat, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 
 /** With the flag `u`, the halves of a whole pair do not match. */
 const HALF_PAIR = /(\p{Surrogate})/u;

@@ -1,7 +1,6 @@
 // Most results are lists of rows. cborg makes a token for each name and value of each row, and decodes each name
 // again. This writes and reads the same bytes directly. Whatever it does not know, it leaves to the general code.
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 
 /** The result for a value that needs the general code, which also names any mistake. */
 export const NOT_PLAIN: unique symbol = Symbol('not plain');

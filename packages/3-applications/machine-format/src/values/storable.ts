@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 import { type Fields, isContainer, kindOf } from './value-kind.js';
 
 /** Nesting of a stored value. It bounds the recursion of the encoder on every runtime. */

@@ -1,6 +1,5 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
-import { concat, toHex } from '@flotilla/bytes';
-import { fromHex, inThisRealm } from '@flotilla/bytes/internal';
+import { concat, fromHex, inThisRealm, toHex } from '@flotilla/bytes/internal';
 import { malformedFrame } from '@flotilla/errors/internal';
 import {
   decodeFirst,

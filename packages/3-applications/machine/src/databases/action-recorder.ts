@@ -2,8 +2,7 @@
 // of `schedule`, `cancel`, `effect`, `send` and `remove`. The leader then carries them out with the code of typed
 // machines. Both passes must arrive at the same ids and answers, since the command may have stored them in its rows.
 import { toHex } from '@flotilla/bytes';
-import { invariant } from '@flotilla/errors';
-import { checkSize, invalidArgument } from '@flotilla/errors/internal';
+import { checkSize, invalidArgument, invariant } from '@flotilla/errors/internal';
 import { decodeValue, encodeValue, timeOfTimer, workOfTimer } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { CommandContext } from '../contexts.js';

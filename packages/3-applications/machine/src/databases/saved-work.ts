@@ -1,6 +1,5 @@
 // The timers and the mailbox that a backup has of one tenant, on their way to its leader.
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import {
   AWAITED_PREFIX,
   decodeHead,

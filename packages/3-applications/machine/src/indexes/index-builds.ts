@@ -1,7 +1,6 @@
 // What each vShard records about the indexes of a machine, and how replicas change it (docs/internals/indexes.md).
 import { type Codec, decode, encode, flag, list, struct, utf8, varint } from '@flotilla/bytes/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { malformed } from '@flotilla/errors/internal';
+import { isFlotillaError, malformed } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
 import {

@@ -1,5 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { isError, shown } from '@flotilla/errors/internal';
+import { FlotillaError, isError, isFlotillaError, shown } from '@flotilla/errors/internal';
 import { asUser, thrownBy } from '@flotilla/machine-format/internal';
 
 declare const console: { error(...parts: unknown[]): void };

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import type { Peers } from '@flotilla/cluster/internal';
+import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import { notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { InstanceState, Steps } from '@flotilla/machine-format/internal';
 import { ENTRIES_SUFFIX, fromOneByteString, instancesPrefix, keyspacePrefix } from '@flotilla/protocol/internal';

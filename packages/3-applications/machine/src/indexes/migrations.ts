@@ -1,7 +1,5 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { failNode } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import { type ClusterNode, failNode } from '@flotilla/cluster/internal';
+import { incompatibleVersion, invalidArgument, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import {
   intactOutboxItem,

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import type { Peers } from '@flotilla/cluster/internal';
+import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { absentState, NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
 import type { IndexLocation } from '@flotilla/protocol/internal';

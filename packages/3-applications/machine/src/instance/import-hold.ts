@@ -1,6 +1,5 @@
 // While an import holds an instance, its leader changes it only for callers. See `ImportHolds` in the client.
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { heldSince } from '@flotilla/kv/internal';
 import { MAILBOX } from '@flotilla/machine-format/internal';

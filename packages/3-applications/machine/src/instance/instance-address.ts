@@ -1,9 +1,9 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
-import type { KeyRange } from '@flotilla/protocol';
 import {
   DEFAULT_MACHINE,
   instanceOfHead,
+  type KeyRange,
   keyspacePrefix,
   MACHINE_NAME,
   prefixRange,

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { checkSize, incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
+import { checkSize, type FlotillaError, incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import {
   asUser,

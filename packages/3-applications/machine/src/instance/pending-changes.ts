@@ -1,7 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { checkSize } from '@flotilla/errors/internal';
-import { VALUE_BYTES_MAX } from '@flotilla/protocol';
-import type { Call } from '@flotilla/protocol/internal';
+import { type Call, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
 import {
   applyPatch,
   encodeChecked,

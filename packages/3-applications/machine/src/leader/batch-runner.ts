@@ -1,6 +1,5 @@
 import type { Peers } from '@flotilla/cluster/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { limitExceeded } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, limitExceeded } from '@flotilla/errors/internal';
 import { type Call, toOneByteString } from '@flotilla/protocol/internal';
 import {
   type Failure,

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { regainLeadership } from '@flotilla/cluster/internal';
+import { type ClusterNode, regainLeadership } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MemberCode } from '../replica/member-code.js';

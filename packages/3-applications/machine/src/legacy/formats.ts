@@ -1,6 +1,5 @@
 // The bytes of calls and of stored instances. Both are of cluster level 3.
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
+import { type ByteReader, type ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 

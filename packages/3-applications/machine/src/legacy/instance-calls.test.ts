@@ -1,8 +1,7 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
 import { KvStore } from '@flotilla/kv';
 import { hashRange } from '@flotilla/kv/internal';
-import { encodeCommand } from '@flotilla/protocol';
-import { headKeyOf, instanceOfHead } from '@flotilla/protocol/internal';
+import { encodeCommand, headKeyOf, instanceOfHead } from '@flotilla/protocol/internal';
 import { encodeValue, settle } from '@flotilla/machine-format/internal';
 import { describe, expect, test } from 'vitest';
 import { type AnyMachine, defineMachine, type StateOf } from '../define-machine.js';

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { raiseLevelNow } from '@flotilla/cluster/internal';
+import { type ClusterNode, raiseLevelNow } from '@flotilla/cluster/internal';
 import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { CallRequest, LoggedCall } from '@flotilla/kv/internal/endpoint';

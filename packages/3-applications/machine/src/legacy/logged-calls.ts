@@ -3,8 +3,7 @@
 import { checkSize, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { groupsWithCalls, type LoggedCall } from '@flotilla/kv/internal/endpoint';
-import { VALUE_BYTES_MAX } from '@flotilla/protocol';
-import { type Call, groupOfKeyspace } from '@flotilla/protocol/internal';
+import { type Call, groupOfKeyspace, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
 import { DEFERRED_OUTCOME } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type CodeChoice, missingCommand } from '../replica/code-choice.js';

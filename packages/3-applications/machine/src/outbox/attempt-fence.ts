@@ -1,6 +1,5 @@
 // Only the present attempt of an effect may call its instance, as with a fencing token (Kleppmann, 2016).
-import type { FlotillaError } from '@flotilla/errors';
-import { aborted } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError } from '@flotilla/errors/internal';
 import {
   AWAITED_PREFIX,
   type Head,

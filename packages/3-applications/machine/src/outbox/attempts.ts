@@ -1,7 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import type { Peers } from '@flotilla/cluster/internal';
-import { invariant } from '@flotilla/errors';
-import { shutdown } from '@flotilla/errors/internal';
+import { invariant, shutdown } from '@flotilla/errors/internal';
 import { intactOutboxItem, keyWithSuffix, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import { HELD_REASON } from '../instance/import-hold.js';

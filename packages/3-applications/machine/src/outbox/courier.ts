@@ -1,8 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
-import type { ClusterNode } from '@flotilla/cluster';
-import { reportEvent } from '@flotilla/cluster/internal';
-import { invariant } from '@flotilla/errors';
-import { malformedFrame, notReady, shown } from '@flotilla/errors/internal';
+import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
+import { invariant, malformedFrame, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import { FeatureLevel, headKeyOf, toOneByteString } from '@flotilla/protocol/internal';
 import {

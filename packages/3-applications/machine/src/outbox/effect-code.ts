@@ -1,12 +1,9 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import { reportEvent } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
+import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
+import { isFlotillaError, shown } from '@flotilla/errors/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
-import { delay, onAbort, withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/protocol/internal';
-import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
+import { type Backoff, backoffMs, delay, onAbort, withDeadline } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
 import { isDatabase } from '../databases/database.js';
 import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { type Peers, reportEvent } from '@flotilla/cluster/internal';
+import { type ClusterNode, type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, type Runtime } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
+import { isFlotillaError, shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { type Runtime, turn } from '@flotilla/runtime';

@@ -1,9 +1,7 @@
 // What the leaders of a sender and a receiver ask each other.
 import { blob, flag, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import { type Peers, RequestId, type RequestKind, throughVoters } from '@flotilla/cluster/internal';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type ClusterNode, type Peers, RequestId, type RequestKind, throughVoters } from '@flotilla/cluster/internal';
+import { FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { storeFor } from '@flotilla/kv/internal/endpoint';
 import type { Failure } from '@flotilla/machine-format/internal';

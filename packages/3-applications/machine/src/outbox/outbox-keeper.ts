@@ -1,11 +1,8 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { stopReplica } from '@flotilla/cluster/internal';
-import { invariant } from '@flotilla/errors';
-import { InvariantViolation, notReady } from '@flotilla/errors/internal';
+import { type ClusterNode, stopReplica } from '@flotilla/cluster/internal';
+import { invariant, InvariantViolation, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { keyWithSuffix } from '@flotilla/machine-format/internal';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
+import { type Backoff, backoffMs, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import { HELD_REASON, isHeld } from '../instance/import-hold.js';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';

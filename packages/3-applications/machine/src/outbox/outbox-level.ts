@@ -1,8 +1,6 @@
 import { varint } from '@flotilla/bytes/internal';
-import type { ClusterNode } from '@flotilla/cluster';
-import { type Peers, raiseLevelNow, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
+import { type ClusterNode, type Peers, raiseLevelNow, RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import { type FlotillaError, incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import type { Peers } from '@flotilla/cluster/internal';
+import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import type { Runtime } from '@flotilla/runtime';

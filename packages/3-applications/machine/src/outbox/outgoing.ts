@@ -1,5 +1,4 @@
 import { crc32c, utf8Encode } from '@flotilla/bytes';
-import type { Rule } from '@flotilla/errors';
 import {
   badArgument,
   check,
@@ -9,6 +8,7 @@ import {
   invalidArgument,
   LIST,
   record,
+  type Rule,
   TEXT,
 } from '@flotilla/errors/internal';
 import { headKeyOf, MACHINE_NAME, traceHeadersOf } from '@flotilla/protocol/internal';

@@ -1,7 +1,6 @@
 import type { FlotillaClient, InstanceOptions, OpenTelemetry } from '@flotilla/client';
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
-import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
-import { aborted, overloaded } from '@flotilla/errors/internal';
+import { aborted, type ErrorCode, isFlotillaError, overloaded } from '@flotilla/errors/internal';
 import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call, encodeBatch, FeatureLevel } from '@flotilla/protocol/internal';
 import { delay, type Runtime, turn } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import type { ByteReader } from '@flotilla/bytes';
-import { blob, type Codec, decode, embedded, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, type ByteReader, type Codec, decode, embedded, optional, struct, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 import { decodeValue, encodeChecked, type Failure } from '@flotilla/machine-format/internal';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 
 /** The names of the commands in each version of a member's machine. Version 1 is at index 0. */
 export type Code = readonly (readonly string[])[];

@@ -1,7 +1,5 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import type { Peers } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { CallRequest, MachinesReport, QueryRequest, RewriteBudget } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/internal';

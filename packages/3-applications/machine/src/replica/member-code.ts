@@ -1,6 +1,5 @@
 import type { Peers } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import { type AnyMachine, versionsOf } from '../define-machine.js';

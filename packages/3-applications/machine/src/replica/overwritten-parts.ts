@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
+import { isFlotillaError, shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { importStampOf } from '@flotilla/kv/internal';
 import type { RewriteBudget } from '@flotilla/kv/internal/endpoint';

@@ -1,7 +1,6 @@
 import { equals, utf8Encode } from '@flotilla/bytes';
 import type { StateAnswer } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError, shown } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { hasEntryWithin } from '@flotilla/kv/internal';
 import { growthRefusal, type QueryRequest } from '@flotilla/kv/internal/endpoint';

@@ -1,7 +1,6 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { FeatureLevel } from '@flotilla/protocol/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { BoundedCache } from '@flotilla/runtime/internal';
+import { BoundedCache, type Runtime } from '@flotilla/runtime/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
 
 /** For how long an instance is stored in the old way after an old client has asked for it (ms). */

@@ -1,5 +1,4 @@
-import type { ClusterNode } from '@flotilla/cluster';
-import { reportEvent } from '@flotilla/cluster/internal';
+import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { FailedTimerWork } from './timer-keeper.js';

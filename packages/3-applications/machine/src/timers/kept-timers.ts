@@ -12,8 +12,7 @@ import {
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
-import { VALUE_BYTES_MAX } from '@flotilla/protocol';
-import type { Call } from '@flotilla/protocol/internal';
+import { type Call, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
 import type { Put } from '../instance/change-entry.js';
 import type { NeededCommand } from '../instance/machine-code.js';
 import { itemName } from '../outbox/outgoing.js';

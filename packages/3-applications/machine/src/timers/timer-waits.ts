@@ -1,5 +1,4 @@
-import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type ErrorCode, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 
 /** Why the due timers of an instance cannot run now. They are kept, and tried again. */
 export interface Wait {

@@ -1,6 +1,5 @@
 // Opens connections that behave alike on all runtimes, and reads their errors.
-import { FlotillaError } from '@flotilla/errors';
-import { isError } from '@flotilla/errors/internal';
+import { FlotillaError, isError } from '@flotilla/errors/internal';
 import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
 import { checkIterations, type IterationErrors, iterationErrorsOf } from './checked-iteration.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, isError, shown } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument, isError, shown } from '@flotilla/errors/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { limitRefusal } from '../sql/limited-writes.js';
 import { kindOf, type StatementKind } from '../sql/statement-kind.js';

@@ -1,8 +1,7 @@
 // One connection serves many tenants in turn, so a statement must neither read nor change anything that outlasts its
 // tenant's turn. Only rows and their transactions qualify. For any other statement the connection fails, and the call
 // runs again on a connection of its own.
-import type { FlotillaError } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import { type FlotillaError, internalError } from '@flotilla/errors/internal';
 import type { StatementKind } from '../sql/statement-kind.js';
 import type { Compiled } from './plain-connection.js';
 import { TenantConnection } from './tenant-connection.js';

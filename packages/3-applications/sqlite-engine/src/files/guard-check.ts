@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { equals } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidConfig, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { removeFile } from '@flotilla/storage-node/internal';
 import { openNative, resultCodeOf } from '../connection/node-sqlite.js';
 import { SQLITE_FULL } from '../running/size-limit.js';

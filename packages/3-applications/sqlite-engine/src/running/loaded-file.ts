@@ -1,7 +1,6 @@
 // Makes a change from nothing of a whole file: an upload, or a tenant that is vacuumed.
 import { crc32c } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { openToRead, openToWrite, removeFile } from '@flotilla/storage-node/internal';
 import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
 import {

@@ -1,5 +1,4 @@
-import { invariant } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import { internalError, invariant } from '@flotilla/errors/internal';
 import type { OpenTenant } from './open-tenant.js';
 
 /** What the open tenants of one thread may take. */

@@ -1,7 +1,6 @@
 // In the trial of a deploy, the copy of an old tenant must end with the schema of a new one. Otherwise the release
 // would work for new tenants, and fail for old ones.
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
 import {
   compareHistory,
   type MigrationScript,

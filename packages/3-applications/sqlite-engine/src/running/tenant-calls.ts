@@ -1,6 +1,5 @@
 // Runs the functions of a program on the database of one tenant.
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CommandOrigin, ActionRecorder } from '@flotilla/machine/internal';
 import { decodeValue, failureOutcome, returned, thrownBy } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';

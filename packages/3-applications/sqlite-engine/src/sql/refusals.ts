@@ -1,6 +1,5 @@
 // What the text of a statement tells about whether it can be replicated. This catches mistakes; it is not a sandbox.
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Bindings } from './parameters.js';
 import { nameOf } from './tokens.js';
 

@@ -1,6 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { decodeError } from '@flotilla/errors';
-import { internalError, shown } from '@flotilla/errors/internal';
+import { decodeError, internalError, shown } from '@flotilla/errors/internal';
 import {
   type Names,
   type Notice,

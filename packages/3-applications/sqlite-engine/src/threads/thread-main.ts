@@ -1,7 +1,6 @@
 // What runs in a thread for tenants. It only returns bytes, and writes no tenant's file.
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { encodeError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { encodeError, toFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Chunk, RunSpec } from '@flotilla/tenants/internal';
 import { hasMoreChunks } from '../running/held-changes.js';

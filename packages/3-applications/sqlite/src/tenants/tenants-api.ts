@@ -1,6 +1,5 @@
 import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
-import type { EffectContext, Machine, Member, TenantCopies } from '@flotilla/machine';
-import type { Effects } from '@flotilla/machine/internal';
+import type { EffectContext, Effects, Machine, Member, TenantCopies } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 

@@ -1,6 +1,5 @@
 // What a program or the command asks of the leader of a tenant.
-import { toHex } from '@flotilla/bytes';
-import { decode, encode } from '@flotilla/bytes/internal';
+import { decode, encode, toHex } from '@flotilla/bytes/internal';
 import type { InstanceOptions } from '@flotilla/client';
 import { type CallerParts, sendCalls, wasUnreadable } from '@flotilla/client/internal/machine';
 import { malformed, notReady } from '@flotilla/errors/internal';

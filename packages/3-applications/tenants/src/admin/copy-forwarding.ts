@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { AddressedQuestion, CopyQuestion, CopyStep, ServedStep } from '../format/file-pieces.js';
 
 /** The replicas of a tenant, as one of them sees them. */

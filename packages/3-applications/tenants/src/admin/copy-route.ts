@@ -1,6 +1,5 @@
 import type { InstanceOptions } from '@flotilla/client';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { AddressedQuestion, CopyQuestion, CopyStep, ServedStep } from '../format/file-pieces.js';
 import { GIVE_UP_MS } from './copy-steps.js';
 

@@ -1,8 +1,7 @@
 // Which migrations a tenant has run. Asking migrates nothing.
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { incompatibleVersion, isFlotillaError } from '@flotilla/errors/internal';
 import { callOf } from '@flotilla/machine-format/internal';
 import { sendAdminRequest } from './admin-requests.js';
 

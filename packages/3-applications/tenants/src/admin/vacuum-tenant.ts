@@ -1,8 +1,7 @@
 import { encode } from '@flotilla/bytes/internal';
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { tenantName } from '../format/tenant-errors.js';
 import { ADMIN_WRITE } from './admin-formats.js';
 import { factsOfTenant } from './tenant-facts.js';

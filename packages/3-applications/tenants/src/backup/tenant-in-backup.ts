@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import type { BackupPart } from '@flotilla/kv/internal/backup';
 import type { Put } from '@flotilla/machine/internal';
 import { keyWithSuffix, MAILBOX } from '@flotilla/machine-format/internal';

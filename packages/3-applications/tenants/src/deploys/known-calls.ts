@@ -2,8 +2,7 @@
 import { compare, type FlotillaClient, missing, op } from '@flotilla/client';
 import { decodeValue } from '@flotilla/machine-format/internal';
 import { type Call, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, delay } from '@flotilla/runtime/internal';
 import type { DatabaseMember } from '../tenant-member.js';
 import {
   addCall,

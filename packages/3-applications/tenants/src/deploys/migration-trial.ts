@@ -2,8 +2,7 @@
 // a few tenants, before it is ready. Each copy must also end with the schema of a new tenant.
 import type { FlotillaClient } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
 import { instancesPrefix, keyspacePrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { ReceivedFile } from '../files/received-file.js';

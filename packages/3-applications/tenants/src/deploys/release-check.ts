@@ -9,8 +9,7 @@ import {
   headKeyOf,
   ROLLOUT_KEY,
 } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, delay } from '@flotilla/runtime/internal';
 import { nameOfMachine } from '../format/tenant-errors.js';
 import { recordIn } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';

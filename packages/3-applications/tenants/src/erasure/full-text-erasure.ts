@@ -1,7 +1,6 @@
 // A full-text index keeps the words of a deleted row until it merges its parts, which may never happen.
 import { decodeSessionResult } from '@flotilla/cluster/internal';
-import { invariant } from '@flotilla/errors';
-import { shown, toFlotillaError } from '@flotilla/errors/internal';
+import { invariant, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { decodeReply, isReturned, settle } from '@flotilla/machine-format/internal';
 import { decodeAnswer } from '@flotilla/protocol';
 import { tenantName } from '../format/tenant-errors.js';

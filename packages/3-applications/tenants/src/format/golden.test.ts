@@ -1,6 +1,5 @@
 // These bytes are on disks and on the wire since release 0.8. Never change them.
-import { ByteWriter, concat, MalformedBytes, toHex } from '@flotilla/bytes';
-import { decode, encode } from '@flotilla/bytes/internal';
+import { ByteWriter, concat, decode, encode, MalformedBytes, toHex } from '@flotilla/bytes/internal';
 import { encodeJointEnvelope } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { PACKED_PAGES, qualifiedKey, TENANT_BLOCK } from '@flotilla/protocol/internal';

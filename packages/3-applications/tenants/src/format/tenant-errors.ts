@@ -1,5 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, shown } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig, isFlotillaError, shown } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, partsOfQualifiedKey } from '@flotilla/protocol/internal';
 import { NO_KEY } from './tenant-record.js';
 

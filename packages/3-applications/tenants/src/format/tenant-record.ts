@@ -1,7 +1,6 @@
 // A group's store has one key for each tenant, named as the head of an instance. So listings and grants work as for
 // typed machines.
-import { utf8Encode } from '@flotilla/bytes';
-import { type Codec, decode, encode, prefixed, struct, u32, u8, varint } from '@flotilla/bytes/internal';
+import { type Codec, decode, encode, prefixed, struct, u32, u8, utf8Encode, varint } from '@flotilla/bytes/internal';
 import { check, checkSize, malformed } from '@flotilla/errors/internal';
 import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {

@@ -1,6 +1,5 @@
 import { type Peers, peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import {
   type AddressedQuestion,
   COPY_QUESTION,

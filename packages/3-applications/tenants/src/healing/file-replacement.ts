@@ -1,7 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { invariant } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { invariant, notReady } from '@flotilla/errors/internal';
 import { turn } from '@flotilla/runtime';
 import { ReceivedFile } from '../files/received-file.js';
 import { pathsOf, type TenantPaths } from '../files/tenant-paths.js';

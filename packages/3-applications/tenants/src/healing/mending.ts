@@ -1,9 +1,7 @@
 import { equals } from '@flotilla/bytes';
 import { type Peers, peersOf } from '@flotilla/cluster/internal';
-import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
-import { delay, turn } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { type FlotillaError, invariant, isFlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { backoffMs, delay, turn } from '@flotilla/runtime/internal';
 import { readPages } from '../files/read-pages.js';
 import { writeChecksums } from '../files/received-file.js';
 import { type PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';

@@ -1,8 +1,7 @@
 // How the jobs that wait for one tenant are done together.
 import { toHex } from '@flotilla/bytes';
 import { okResult } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { exceedsWriteBudget, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { exceedsWriteBudget, isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';

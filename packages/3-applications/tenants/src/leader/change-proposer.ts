@@ -1,8 +1,5 @@
-import { decodeSessionResult } from '@flotilla/cluster';
-import { encodeJointEnvelope } from '@flotilla/cluster/internal';
-import type { UncopiedSink } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { decodeSessionResult, encodeJointEnvelope, type UncopiedSink } from '@flotilla/cluster/internal';
+import { isFlotillaError, notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { delay } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';

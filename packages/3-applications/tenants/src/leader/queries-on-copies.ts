@@ -1,7 +1,6 @@
 // A query on a tenant's own file holds up its commands on the leader, and is worthless if an entry changes the file on
 // a follower. So a query that may be slow runs on a private copy, where nothing else waits for it.
-import { isFlotillaError } from '@flotilla/errors';
-import { overloaded } from '@flotilla/errors/internal';
+import { isFlotillaError, overloaded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { turn } from '@flotilla/runtime';
 import { fileNameOf } from '../files/tenant-paths.js';

@@ -1,7 +1,6 @@
 import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership, servicesOf, type WriteBudget } from '@flotilla/cluster/internal';
-import { invariant, isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, notReady } from '@flotilla/errors/internal';
+import { invalidConfig, invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { WorkFacts, TenantWork } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { Deploys } from '../deploys/deploys.js';

@@ -3,8 +3,7 @@
 // The store may be large, so it is read and written in pieces, and other work runs between them.
 import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
 import { blob, type Codec, convert, encode, list, mapOf, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
-import { unsupportedVersion } from '@flotilla/errors/internal';
+import { FlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, QUALIFIED_KEY } from '@flotilla/protocol/internal';
 import { type DiskFile, readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
 import { LARGE_CHANGE, type LargeChange } from '../format/large-change.js';

@@ -1,8 +1,8 @@
 // A member that has missed a few changes should not get its whole group again. So before the leader writes a snapshot
 // for it, it asks up to which revision of the store that member has its files.
-import type { ClusterNode } from '@flotilla/cluster';
 import { varint } from '@flotilla/bytes/internal';
 import {
+  type ClusterNode,
   hasDatabases,
   type MemberServices,
   peersOf,

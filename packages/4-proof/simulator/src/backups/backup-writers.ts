@@ -1,7 +1,6 @@
 import { AutomaticBackups, type BackupTools, type ObjectStore } from '@flotilla/backups/internal';
 import { concat } from '@flotilla/bytes';
-import { FlotillaClient } from '@flotilla/client';
-import { pause } from '@flotilla/client/internal';
+import { FlotillaClient, pause } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';

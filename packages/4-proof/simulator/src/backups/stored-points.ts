@@ -1,7 +1,6 @@
 import { listPoints, openPoint, type RestorePoint } from '@flotilla/backups/internal';
 import { compare, type FlotillaClient, op } from '@flotilla/client';
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { backupParts } from '@flotilla/kv/internal/backup';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import { ClusterNode } from '@flotilla/cluster';
-import { RequestId } from '@flotilla/cluster/internal';
+import { ClusterNode, RequestId } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { Connection, Transport } from '@flotilla/transport';
 import type { Application } from '../world/application.js';

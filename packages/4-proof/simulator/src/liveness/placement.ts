@@ -1,5 +1,4 @@
-import { METADATA_GROUP } from '@flotilla/routing';
-import { votersAtRest, votersMax } from '@flotilla/routing/internal';
+import { METADATA_GROUP, votersAtRest, votersMax } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { rackOf, zoneOf } from '../world/computer-layout.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';

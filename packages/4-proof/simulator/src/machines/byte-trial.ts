@@ -1,5 +1,4 @@
-import type { StateMachine } from '@flotilla/cluster';
-import { refusalOf } from '@flotilla/cluster/internal';
+import { refusalOf, type StateMachine } from '@flotilla/cluster/internal';
 import { badArgument, invalidArgument, isBytes } from '@flotilla/errors/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { stateMachineSubject } from '../subjects/state-machine-subject.js';

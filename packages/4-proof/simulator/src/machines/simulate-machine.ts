@@ -9,8 +9,7 @@ import {
   POSITIVE,
   WHOLE,
 } from '@flotilla/errors/internal';
-import type { Machines } from '@flotilla/machine';
-import { isMachine } from '@flotilla/machine/internal';
+import { isMachine, type Machines } from '@flotilla/machine/internal';
 import { Prng } from '@flotilla/runtime/virtual';
 import { FAULTS } from '../faults/faults.js';
 import { InvariantViolation } from '../invariants/invariant.js';

@@ -1,6 +1,5 @@
 import { badArgument, check, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
-import type { AnyMachine } from '@flotilla/machine';
-import { checkStandIns, type Effects, machinesByName } from '@flotilla/machine/internal';
+import { type AnyMachine, checkStandIns, type Effects, machinesByName } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE, headKeyOf, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import { BUSY_INSTANCES, machineSubject } from '../subjects/machine-subject.js';

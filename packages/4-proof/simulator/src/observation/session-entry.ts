@@ -1,6 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import type { Command } from '@flotilla/cluster';
-import { decodeSplitCommand } from '@flotilla/cluster/internal';
+import { type Command, decodeSplitCommand } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { errorOfAnswer } from '@flotilla/protocol/internal';
 import { METADATA_GROUP, type Split } from '@flotilla/routing';

@@ -1,5 +1,4 @@
-import { equals } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { equals, utf8Decode } from '@flotilla/bytes/internal';
 import {
   type Command,
   type CommandAnswer,

@@ -1,6 +1,5 @@
 import type { KvGroups } from '@flotilla/kv';
-import { defineMachine } from '@flotilla/machine';
-import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { defineMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { kvApplicationWith } from '../world/application.js';

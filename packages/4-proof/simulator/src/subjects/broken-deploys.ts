@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type AnyMachine, defineMachine, type Machine } from '@flotilla/machine';
-import type { Commands, Queries } from '@flotilla/machine/internal';
+import { type AnyMachine, type Commands, defineMachine, type Machine, type Queries } from '@flotilla/machine/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 

@@ -1,5 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { invariant } from '@flotilla/errors';
 import { FileCatalog, type Files } from '@flotilla/storage';

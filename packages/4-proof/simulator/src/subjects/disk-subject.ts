@@ -1,8 +1,6 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { SessionStateMachine, type StateMachine } from '@flotilla/cluster';
-import { invariant, isFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { invariant, isFlotillaError, timedOut } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';

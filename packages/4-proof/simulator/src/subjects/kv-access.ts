@@ -2,8 +2,7 @@ import { FlotillaClient } from '@flotilla/client';
 import { type Command, decodeAnswer, encodeCommand, type PutOperation } from '@flotilla/protocol';
 import { SHARDED_KEYSPACE } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import { encodeSessionEnvelope } from '@flotilla/wire';
-import { ANY_VSHARD, CLIENT_ID_BYTES } from '@flotilla/wire/internal';
+import { ANY_VSHARD, CLIENT_ID_BYTES, encodeSessionEnvelope } from '@flotilla/wire/internal';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** Connects a key-value client that is not part of the workload. `host` is its name on the cluster's network. */

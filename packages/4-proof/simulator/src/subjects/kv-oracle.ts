@@ -1,8 +1,6 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { KeyValuePair, WriteResult } from '@flotilla/client';
-import type { KeyValue } from '@flotilla/protocol';
-import { prefixRange } from '@flotilla/protocol/internal';
+import { type KeyValue, prefixRange } from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import type { Observer } from '../observation/observation.js';
 import {

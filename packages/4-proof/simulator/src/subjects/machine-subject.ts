@@ -1,7 +1,6 @@
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import type { AnyMachine, Instances } from '@flotilla/machine';
-import { instancesOf, storesOfMachines } from '@flotilla/machine/internal';
+import { type AnyMachine, type Instances, instancesOf, storesOfMachines } from '@flotilla/machine/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';

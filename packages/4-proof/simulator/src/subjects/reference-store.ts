@@ -1,5 +1,4 @@
-import { compare, equals, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { compare, equals, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type {
   Command,
   Compare,

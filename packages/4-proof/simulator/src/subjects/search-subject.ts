@@ -1,7 +1,6 @@
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import type { AnyMachine } from '@flotilla/machine';
-import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { type AnyMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';

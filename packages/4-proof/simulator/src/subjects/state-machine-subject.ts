@@ -1,6 +1,5 @@
 import type { ClusterNode, StateMachine } from '@flotilla/cluster';
-import { isFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, timedOut } from '@flotilla/errors/internal';
 import { HistoryRecorder, type Model } from '@flotilla/linearizability';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';

@@ -1,8 +1,7 @@
 // A bank whose accounts are tenants of two databases, instances of a machine, and keys. They pay each other by
 // messages.
 import type { FlotillaClient } from '@flotilla/client';
-import { type AnyMachine, defineMachine } from '@flotilla/machine';
-import { databaseMachine } from '@flotilla/machine/internal';
+import { type AnyMachine, databaseMachine, defineMachine } from '@flotilla/machine/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';

@@ -5,8 +5,7 @@ import {
   type ClusterNodeOptions,
   type GroupObserver,
 } from '@flotilla/cluster';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
 import { noMoveDuringAnElection } from '../invariants/control-plane-rules.js';

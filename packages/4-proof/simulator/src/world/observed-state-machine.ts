@@ -1,5 +1,4 @@
-import type { Command, StateMachine } from '@flotilla/cluster';
-import { isOnDisk } from '@flotilla/cluster/internal';
+import { type Command, isOnDisk, type StateMachine } from '@flotilla/cluster/internal';
 import type { Observer, ReplicaId } from '../observation/observation.js';
 
 /** States are digested at every multiple of this index, which is the same on all replicas. */

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { InvariantViolation } from '../invariants/invariant.js';
 import type { Story } from '../story/story.js';

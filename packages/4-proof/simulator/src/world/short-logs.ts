@@ -1,5 +1,4 @@
-import type { StateMachine } from '@flotilla/cluster';
-import type { RunningAhead } from '@flotilla/cluster/internal';
+import type { RunningAhead, StateMachine } from '@flotilla/cluster/internal';
 import type { GroupWrite, LogBatch } from '@flotilla/storage';
 
 /**

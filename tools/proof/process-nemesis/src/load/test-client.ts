@@ -1,6 +1,5 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
-import { unreachable } from '@flotilla/errors/internal';
+import { FlotillaError, unreachable } from '@flotilla/errors/internal';
 import { sleep } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';

@@ -1,5 +1,4 @@
-import { initialRoutingTable } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing/internal';
 import { expect, test, vi } from 'vitest';
 import { applyMetadata, targetsOf } from '../metadata/apply-metadata.js';
 import { MetadataView } from '../metadata/metadata-view.js';

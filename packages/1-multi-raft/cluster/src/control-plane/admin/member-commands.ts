@@ -1,7 +1,5 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { CORDON_DURATION, isSpiffeId, nodesInState } from '@flotilla/routing/internal';
+import { aborted, check, checkOptions, type FlotillaError, invalidArgument, WHOLE } from '@flotilla/errors/internal';
+import { CORDON_DURATION, isSpiffeId, METADATA_GROUP, nodesInState } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { checkCordonLevel, type CordonCommand } from '../members/cordons.js';
 import { checkDrainLevel } from '../members/drain-changes.js';

@@ -1,7 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
-import { aborted, notReady } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { hasQuorum } from '@flotilla/routing/internal';
+import { aborted, FlotillaError, notReady } from '@flotilla/errors/internal';
+import { hasQuorum, METADATA_GROUP } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';

@@ -1,7 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
-import { unexpectedResponse } from '@flotilla/errors/internal';
-import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
-import { votersAtRest } from '@flotilla/routing/internal';
+import { FlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
+import { METADATA_GROUP, type NodeInfo, votersAtRest } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';

@@ -2,8 +2,7 @@
 // so the cluster takes none. See "Creating, joining and restarting" in docs/internals/host.md.
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { votersAtRest } from '@flotilla/routing/internal';
+import { METADATA_GROUP, votersAtRest } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP } from '../control/member-requests.js';
 import type { Pass } from '../control/reconcile-loop.js';

@@ -1,5 +1,4 @@
-import { initialRoutingTable, type NodeInfo } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';

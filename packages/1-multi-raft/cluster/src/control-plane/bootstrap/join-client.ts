@@ -1,8 +1,6 @@
-import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { type ErrorCode, FlotillaError, isFlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { canonicalAddress, sortedAddresses } from '@flotilla/routing/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import type { JoinRetryConfig } from '../config/cluster-config.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import { joinRejected } from '../metadata/cluster-errors.js';

@@ -1,11 +1,8 @@
 import { toHex } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { nodeOfIncarnation } from '@flotilla/routing/internal';
+import { type FlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
+import { METADATA_GROUP, nodeOfIncarnation } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { negotiateVersion, WIRE_VERSIONS } from '@flotilla/wire';
-import { understoodLevel } from '@flotilla/wire/internal';
+import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, wrongLeader } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';

@@ -1,6 +1,5 @@
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { Hello } from '@flotilla/wire';
-import { isLaterIncarnation } from '@flotilla/wire/internal';
+import { type Hello, isLaterIncarnation } from '@flotilla/wire/internal';
 import { wrongCluster } from '../../host/errors.js';
 import type { SeedHello, Seeds } from './seeds.js';
 

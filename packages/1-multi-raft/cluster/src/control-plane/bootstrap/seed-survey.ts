@@ -1,5 +1,4 @@
-import type { ErrorCode, FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type ErrorCode, type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { parseAddress } from '@flotilla/routing/internal';
 import type { Hello } from '@flotilla/wire';
 

@@ -1,5 +1,4 @@
-import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type ErrorCode, type FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { wrongLeader } from '../../host/errors.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { internalError, isRemoval } from '@flotilla/errors/internal';
+import { type FlotillaError, internalError, isRemoval } from '@flotilla/errors/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../../host/errors.js';
 

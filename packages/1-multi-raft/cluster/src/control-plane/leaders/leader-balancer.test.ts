@@ -1,5 +1,4 @@
-import { initialRoutingTable, type NodeState } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeState, withNode } from '@flotilla/routing/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
 import { ReconcileLoop } from '../control/reconcile-loop.js';

@@ -1,6 +1,5 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { type GroupTarget, planDeparture } from '@flotilla/routing/internal';
+import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';

@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { ClusterTopology, NodeInfo } from '@flotilla/routing';
-import { nodesInState } from '@flotilla/routing/internal';
+import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
 import { wrongCluster } from '../../host/errors.js';
 import { applyAccessChange } from './access-changes.js';

@@ -1,6 +1,5 @@
 import { absentAs, type Codec, flag, hex, list, struct, u16, union, utf8, varint } from '@flotilla/bytes/internal';
-import type { AdmissionRequest } from '@flotilla/routing';
-import type { GroupMembership } from '@flotilla/routing/internal';
+import type { AdmissionRequest, GroupMembership } from '@flotilla/routing/internal';
 
 /** A change of the nodes. */
 export type TopologyChange =

@@ -1,5 +1,4 @@
-import { type ErrorDetails, FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { type ErrorDetails, FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 
 /** A change was refused because too few voters of a group are reachable. */
 export function quorumLost(details: ErrorDetails['QuorumLost'], message: string): FlotillaError<'QuorumLost'> {

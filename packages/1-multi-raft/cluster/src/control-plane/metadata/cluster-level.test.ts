@@ -1,5 +1,4 @@
-import type { NodeInfo } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, type NodeInfo, withNode } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { levelSupport } from './cluster-level.js';
 

@@ -1,5 +1,4 @@
-import { initialRoutingTable, type NodeInfo } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import { applyMetadata } from './apply-metadata.js';
 import type { ClusterChange } from './cluster-change.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterChange } from './cluster-change.js';
 import { levelMismatch } from './cluster-errors.js';
 import { CLUSTER_LEVEL } from './cluster-level.js';

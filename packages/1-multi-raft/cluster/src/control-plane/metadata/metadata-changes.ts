@@ -1,18 +1,15 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import {
   type AdmissionRequest,
   type ClusterTopology,
   decideAdmission,
   type GroupPlacement,
+  type GroupTarget,
   type NodeInfo,
   planJoin,
   planRemoval,
   planReplacement,
   type RoutingTable,
-} from '@flotilla/routing';
-import {
-  type GroupTarget,
   targetAfterStep,
   withGroupMembership,
   withNode,

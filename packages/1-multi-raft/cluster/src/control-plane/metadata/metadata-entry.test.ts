@@ -1,6 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import { initialRoutingTable, type NodeInfo } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import type { ClusterChange } from './cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';

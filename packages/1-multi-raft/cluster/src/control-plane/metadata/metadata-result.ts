@@ -1,6 +1,5 @@
 import { decode, encode, rest, struct, u8, varint } from '@flotilla/bytes/internal';
-import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
-import { malformed } from '@flotilla/errors/internal';
+import { decodeError, encodeError, type FlotillaError, malformed } from '@flotilla/errors/internal';
 
 /** The result of a command of group 0. A refused command has an error instead, and leaves the state unchanged. */
 export interface MetadataResult {

@@ -1,8 +1,6 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { initialRoutingTable } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import type { StateMachine } from '../../host/state-machine.js';
 import { encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';

@@ -1,7 +1,5 @@
-import { concat } from '@flotilla/bytes';
-import { decode, encode, u32, versioned } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { malformedFrame, toFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
+import { concat, decode, encode, u32, versioned } from '@flotilla/bytes/internal';
+import { type FlotillaError, malformedFrame, toFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import { ChunkReader } from '../../host/async/chunk-reader.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { applyMetadata } from './apply-metadata.js';

@@ -1,6 +1,5 @@
 import { invalidArgument } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { withGroupMembership, withNodeState, withSplitRouted } from '@flotilla/routing/internal';
+import { METADATA_GROUP, withGroupMembership, withNodeState, withSplitRouted } from '@flotilla/routing/internal';
 import { applyPlacement } from './metadata-changes.js';
 import type { RepairEntry } from './metadata-entry.js';
 import type { GroupRepair, MetadataState } from './metadata-state.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Timer } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';

@@ -1,6 +1,5 @@
 import { Role } from '@flotilla/raft-core';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { fittingGroups } from '@flotilla/routing/internal';
+import { fittingGroups, METADATA_GROUP } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';

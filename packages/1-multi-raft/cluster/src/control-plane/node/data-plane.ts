@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { METADATA_GROUP } from '@flotilla/routing';
-import { vshardCounts } from '@flotilla/routing/internal';
+import { METADATA_GROUP, vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, isBytes } from '@flotilla/errors/internal';
+import { FlotillaError, invalidArgument, isBytes } from '@flotilla/errors/internal';
 import { groupOfVshard, METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { Peers } from '../control/peers.js';
 
 /** What the program around a node needs from the cluster before it can host data groups. */

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { nodesInState } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';

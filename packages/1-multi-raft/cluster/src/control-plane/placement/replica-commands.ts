@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { wrongLeader } from '../../host/errors.js';

@@ -1,5 +1,4 @@
-import { METADATA_GROUP } from '@flotilla/routing';
-import { nodesInState } from '@flotilla/routing/internal';
+import { METADATA_GROUP, nodesInState } from '@flotilla/routing/internal';
 import { backoffMs } from '@flotilla/runtime/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Peers } from '../control/peers.js';

@@ -1,5 +1,4 @@
-import type { GroupPlacement } from '@flotilla/routing';
-import { nodesInState, votersMax } from '@flotilla/routing/internal';
+import { type GroupPlacement, nodesInState, votersMax } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';

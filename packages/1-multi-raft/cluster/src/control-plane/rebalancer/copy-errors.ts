@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { COPY_ERROR_LENGTH_MAX, type CopyError } from './node-load.js';
 

@@ -1,5 +1,4 @@
-import type { KeyspaceRange, RoutingTable } from '@flotilla/routing';
-import { holdsKeyspace } from '@flotilla/routing/internal';
+import { holdsKeyspace, type KeyspaceRange, type RoutingTable } from '@flotilla/routing/internal';
 import type { KeyspaceShare } from './keyspace-survey.js';
 
 /** The keyspaces that leave a group, and the weight of the lighter half. */

@@ -1,5 +1,4 @@
-import type { NodeMemory, PlacementInput } from '@flotilla/routing';
-import { DISK_QUOTA } from '@flotilla/routing/internal';
+import { DISK_QUOTA, type NodeMemory, type PlacementInput } from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups, type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';

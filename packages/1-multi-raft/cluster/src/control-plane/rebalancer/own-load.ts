@@ -1,9 +1,7 @@
-import { METADATA_GROUP, type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
-import { FILL } from '@flotilla/routing/internal';
+import { FILL, METADATA_GROUP, type NodeMemory, VSHARD_COUNT } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { DiskUsage, MachineFolders } from '@flotilla/storage';
-import type { Hello } from '@flotilla/wire';
-import { FeatureLevel, understoodLevel } from '@flotilla/wire/internal';
+import { FeatureLevel, type Hello, understoodLevel } from '@flotilla/wire/internal';
 import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ControlContext } from '../control/control-context.js';

@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import type { Codec } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter, type Codec } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import { REBALANCE } from './sweep-report.js';

@@ -1,5 +1,4 @@
-import { METADATA_GROUP } from '@flotilla/routing';
-import { isShortOfMemory, newcomers, votersMax } from '@flotilla/routing/internal';
+import { isShortOfMemory, METADATA_GROUP, newcomers, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { type GroupTarget, hasQuorum, isSettled, nodesInState, planReplicaCount } from '@flotilla/routing/internal';

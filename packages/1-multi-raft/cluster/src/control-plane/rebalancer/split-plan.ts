@@ -1,7 +1,7 @@
-import type { KeyspaceRange } from '@flotilla/routing';
 import {
   childrenOf,
   hasSpareHome,
+  type KeyspaceRange,
   leavingHalf,
   nodesInState,
   parentOf,

@@ -1,5 +1,4 @@
-import { type GroupPlacement, METADATA_GROUP } from '@flotilla/routing';
-import { hasQuorum, isSettled, newcomers } from '@flotilla/routing/internal';
+import { type GroupPlacement, hasQuorum, isSettled, METADATA_GROUP, newcomers } from '@flotilla/routing/internal';
 import type { NodeReport } from '@flotilla/wire';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';

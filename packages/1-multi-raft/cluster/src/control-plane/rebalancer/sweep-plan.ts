@@ -6,8 +6,7 @@ import {
   type PlanScope,
   ReplicaPlan,
 } from '@flotilla/routing/internal';
-import type { NodeReport } from '@flotilla/wire';
-import { FeatureLevel } from '@flotilla/wire/internal';
+import { FeatureLevel, type NodeReport } from '@flotilla/wire/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import { eachOf } from './each-of.js';

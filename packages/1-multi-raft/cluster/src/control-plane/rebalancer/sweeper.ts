@@ -1,9 +1,7 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { newcomers, type PlanScope } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { NodeReport } from '@flotilla/wire';
-import { FeatureLevel } from '@flotilla/wire/internal';
+import { FeatureLevel, type NodeReport } from '@flotilla/wire/internal';
 import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { LeaderFinder } from '../control/through-leader.js';

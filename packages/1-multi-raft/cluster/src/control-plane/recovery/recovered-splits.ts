@@ -1,5 +1,4 @@
-import type { RoutingTable } from '@flotilla/routing';
-import { lineageOf, offspringOf, withChild, withSplitRouted } from '@flotilla/routing/internal';
+import { lineageOf, offspringOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing/internal';
 import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';

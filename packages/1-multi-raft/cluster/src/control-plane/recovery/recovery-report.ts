@@ -1,5 +1,4 @@
-import { type GroupPlacement, METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
-import { vshardsOfGroup } from '@flotilla/routing/internal';
+import { type GroupPlacement, METADATA_GROUP, type NodeInfo, vshardsOfGroup } from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { StoredReplica } from './stopped-node.js';
 

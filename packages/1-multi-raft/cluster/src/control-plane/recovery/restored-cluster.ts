@@ -1,6 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, type KeyspaceMove, METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import { createRoutingTable, EMPTY_TOPOLOGY, votersAtRest, withNode } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import type { GroupPlacement } from '@flotilla/routing';
-import { planMetadataRefill, planReplicaCount, withNodeState } from '@flotilla/routing/internal';
+import { type GroupPlacement, planMetadataRefill, planReplicaCount, withNodeState } from '@flotilla/routing/internal';
 import type { RepairEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { inputOfLoads } from '../rebalancer/node-facts.js';

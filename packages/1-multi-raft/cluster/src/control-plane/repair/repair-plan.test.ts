@@ -1,5 +1,4 @@
-import { initialRoutingTable } from '@flotilla/routing';
-import { EMPTY_TOPOLOGY, withGroupMembership, withNode } from '@flotilla/routing/internal';
+import { EMPTY_TOPOLOGY, initialRoutingTable, withGroupMembership, withNode } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP } from '@flotilla/routing';
 import { parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing/internal';
 import { unsafeChange } from '../metadata/cluster-errors.js';

@@ -1,6 +1,5 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
-import type { GroupPlacement } from '@flotilla/routing';
-import { parentOf } from '@flotilla/routing/internal';
+import { type GroupPlacement, parentOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import { type FirstSnapshots, isEmpty } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';

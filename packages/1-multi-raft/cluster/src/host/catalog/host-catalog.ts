@@ -1,4 +1,3 @@
-import { MalformedBytes } from '@flotilla/bytes';
 import {
   absentAs,
   type Codec,
@@ -8,6 +7,7 @@ import {
   flag,
   hex,
   list,
+  MalformedBytes,
   pairsToEnd,
   prefixed,
   struct,
@@ -15,8 +15,7 @@ import {
   varint,
   versioned,
 } from '@flotilla/bytes/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { unsupportedVersion } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';
 import { ROSTER, type Roster } from './roster.js';

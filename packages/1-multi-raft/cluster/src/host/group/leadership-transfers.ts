@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { type FlotillaError, timedOut } from '@flotilla/errors/internal';
 
 /** Receives the outcome of a leadership transfer. */
 export interface TransferSink {

@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
-import { COPY_BUDGET } from '@flotilla/errors/internal';
+import { COPY_BUDGET, FlotillaError } from '@flotilla/errors/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 
 /** A writer's earlier bytes count less by the factor e after this time (ms). */

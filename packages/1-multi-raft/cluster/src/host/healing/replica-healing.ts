@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { delay } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, delay } from '@flotilla/runtime/internal';
 import type { LogEngine } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
 import { isForeignState } from '../snapshot/disk-recovery.js';

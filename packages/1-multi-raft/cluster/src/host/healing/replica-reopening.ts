@@ -1,5 +1,4 @@
-import { invariant, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { EntryType } from '@flotilla/raft-core';
 import type { LogEngine, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';

@@ -1,7 +1,5 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
-import { delay } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { backoffMs, delay } from '@flotilla/runtime/internal';
 import type { LogEngine, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
 import { asError } from '../errors.js';
 import type { Group } from '../group/group.js';

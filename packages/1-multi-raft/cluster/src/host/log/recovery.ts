@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';

@@ -1,5 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';

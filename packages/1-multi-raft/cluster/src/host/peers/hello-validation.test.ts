@@ -1,8 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import type { RemoteIdentity } from '@flotilla/transport';
-import type { Hello } from '@flotilla/wire';
-import { nextIncarnation } from '@flotilla/wire/internal';
+import { type Hello, nextIncarnation } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import {
   excludedByRecovery,

@@ -1,6 +1,6 @@
 import { toHex } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
 import {
+  type FlotillaError,
   incompatibleVersion,
   notReady,
   removedFromCluster,
@@ -9,8 +9,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
-import type { Hello } from '@flotilla/wire';
-import { isLaterIncarnation, understoodLevel } from '@flotilla/wire/internal';
+import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire/internal';
 import { nodeIdCollision, unknownIncarnation, wrongCluster } from '../errors.js';
 
 /** The identity in this node's hello. */

@@ -1,5 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
 import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';

@@ -1,6 +1,5 @@
 import type { RemoteIdentity } from '@flotilla/transport';
-import { decodeHello, encodeHello, type Hello } from '@flotilla/wire';
-import { ClientCapability, HELLO_BYTES_MAX } from '@flotilla/wire/internal';
+import { ClientCapability, decodeHello, encodeHello, type Hello, HELLO_BYTES_MAX } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import { PeerHellos, type PeerHellosOptions } from './peer-hellos.js';
 

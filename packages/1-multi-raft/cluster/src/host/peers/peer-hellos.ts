@@ -1,6 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unauthorized } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import { hasCapability, HELLO_BYTES_MAX, levelCapabilities } from '@flotilla/wire/internal';

@@ -1,6 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { Connection, ConnectionFlow } from '@flotilla/transport';
-import { isFallbackFor } from '@flotilla/transport/internal';
+import { type Connection, type ConnectionFlow, isFallbackFor } from '@flotilla/transport/internal';
 import type { Hello } from '@flotilla/wire';
 import { Redial } from './redial.js';
 

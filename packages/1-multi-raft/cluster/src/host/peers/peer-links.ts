@@ -1,8 +1,6 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection, ConnectionFlow, FramePriority, Listener, OutgoingStream } from '@flotilla/transport';
-import { FrameKind, type Hello } from '@flotilla/wire';
-import { understoodLevel } from '@flotilla/wire/internal';
+import { FrameKind, type Hello, understoodLevel } from '@flotilla/wire/internal';
 import { nodeStops } from '../errors.js';
 import { AcceptedConnections } from './accepted-connections.js';
 import { type JoinLink, LinkDialling } from './link-dialling.js';

@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
-import type { Codec } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter, type Codec, concat, MalformedBytes } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 import {
   incompatibleVersion,

@@ -1,5 +1,4 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, type Runtime, type Timer } from '@flotilla/runtime/internal';
 
 /** The first and the longest pause between two dials. */
 interface Pauses {

@@ -1,8 +1,7 @@
 // An entry that erases the results which sessions keep for retries, since they may have deleted data.
 import { type Codec, decode, encode, prefixed, u8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
-import type { ExpiredSession } from '@flotilla/wire';
-import { EXPIRED_SESSIONS } from '@flotilla/wire/internal';
+import { EXPIRED_SESSIONS, type ExpiredSession } from '@flotilla/wire/internal';
 import { expiredResult } from './session-result.js';
 import type { SessionTable } from './session-table.js';
 

@@ -1,7 +1,5 @@
-import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { timedOut, withOutcome } from '@flotilla/errors/internal';
-import { type Deadline, delay, type Runtime, withDeadline } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { type ErrorCode, type FlotillaError, isFlotillaError, timedOut, withOutcome } from '@flotilla/errors/internal';
+import { backoffMs, type Deadline, delay, type Runtime, withDeadline } from '@flotilla/runtime/internal';
 import { Semaphore } from '../async/task-queues.js';
 import { abortedByCaller } from '../errors.js';
 import type { WaitOptions } from '../group-set/hosted-groups.js';

@@ -1,8 +1,7 @@
 import { ByteReader, toHex } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { encodeSessionEnvelope } from '@flotilla/wire';
-import { ANY_VSHARD, CallerSession } from '@flotilla/wire/internal';
+import { ANY_VSHARD, CallerSession, encodeSessionEnvelope } from '@flotilla/wire/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeSplitCommand } from '../split/split-command.js';

@@ -1,6 +1,5 @@
 import { type Codec, decode, encode, union, varint } from '@flotilla/bytes/internal';
-import { invariant } from '@flotilla/errors';
-import { malformed } from '@flotilla/errors/internal';
+import { invariant, malformed } from '@flotilla/errors/internal';
 
 /** First byte in the log. It shares its numbers with the forms of wire's session envelope. */
 const NEXT_GENERATION = 130;

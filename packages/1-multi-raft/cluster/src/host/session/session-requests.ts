@@ -1,6 +1,5 @@
 // Whether a command of a session is to be applied (thesis, section 6.3).
-import type { SessionCommand } from '@flotilla/wire';
-import { ANY_VSHARD } from '@flotilla/wire/internal';
+import { ANY_VSHARD, type SessionCommand } from '@flotilla/wire/internal';
 import { expiredResult, okResult } from './session-result.js';
 import { type Session, type SessionTable, textOf } from './session-table.js';
 

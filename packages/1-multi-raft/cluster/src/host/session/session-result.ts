@@ -1,6 +1,5 @@
 import { concat, toHex } from '@flotilla/bytes';
-import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
-import { unexpectedResponse } from '@flotilla/errors/internal';
+import { decodeError, encodeError, FlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 
 const OK = 0;
 const FAILED = 1;

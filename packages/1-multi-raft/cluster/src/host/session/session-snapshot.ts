@@ -1,7 +1,6 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { type FlotillaError, invariant } from '@flotilla/errors';
 import { type Codec, convert, decode, encode, flag, list, struct, varint } from '@flotilla/bytes/internal';
-import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion, invariant, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { ChunkReader } from '../async/chunk-reader.js';
 import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';

@@ -1,5 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { encodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import type { Command, StateMachine } from '../state-machine.js';

@@ -1,6 +1,5 @@
 import { encode, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
-import { isBytes } from '@flotilla/errors/internal';
+import { type FlotillaError, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';

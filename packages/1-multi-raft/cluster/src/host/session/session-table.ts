@@ -1,5 +1,4 @@
-import { invariant, type Rule } from '@flotilla/errors';
-import { check } from '@flotilla/errors/internal';
+import { check, invariant, type Rule } from '@flotilla/errors/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { ANY_VSHARD } from '@flotilla/wire/internal';
 import { SessionGenerations } from './session-generations.js';

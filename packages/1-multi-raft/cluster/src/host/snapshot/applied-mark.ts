@@ -1,5 +1,4 @@
-import { type FlotillaError, invariant } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, invariant, notReady } from '@flotilla/errors/internal';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
 

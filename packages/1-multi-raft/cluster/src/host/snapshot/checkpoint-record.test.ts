@@ -1,6 +1,5 @@
 // The bytes that machines on disk have stored. Never change them: a new version of the format gets a new test.
-import { toHex } from '@flotilla/bytes';
-import { decode, encode, fromHex } from '@flotilla/bytes/internal';
+import { decode, encode, fromHex, toHex } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { DiskMachine, MachineDisk } from '../../../test/world/disk-machine.js';
 import { SessionStateMachine } from '../session/session-state-machine.js';

@@ -1,6 +1,5 @@
 import { bulkCrc32c, ByteWriter } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
-import { malformedFrame } from '@flotilla/errors/internal';
+import { type FlotillaError, malformedFrame } from '@flotilla/errors/internal';
 
 /** Length and CRC32C of a chunk, each 4 bytes, little-endian. */
 const CHUNK_HEADER_BYTES = 8;

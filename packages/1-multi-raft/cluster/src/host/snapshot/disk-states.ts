@@ -1,6 +1,5 @@
 import { decode, encode } from '@flotilla/bytes/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, isBytes, notReady, shown } from '@flotilla/errors/internal';
+import { invalidConfig, isBytes, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import type { MachineFolders, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';

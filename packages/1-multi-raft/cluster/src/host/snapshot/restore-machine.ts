@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { delay, type Runtime } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import { restoreChecked } from '../group/machine-checks.js';
 import type { StateMachine } from '../state-machine.js';
 

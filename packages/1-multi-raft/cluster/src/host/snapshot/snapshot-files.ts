@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { shutdown } from '@flotilla/errors/internal';
+import { type FlotillaError, shutdown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { LogEngineStats, MachineFolders, SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';

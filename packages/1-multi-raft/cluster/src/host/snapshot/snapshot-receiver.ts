@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { malformedFrame } from '@flotilla/errors/internal';
+import { isFlotillaError, malformedFrame } from '@flotilla/errors/internal';
 import type { SnapshotMark, SnapshotWriter, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreamHeader } from '@flotilla/wire';

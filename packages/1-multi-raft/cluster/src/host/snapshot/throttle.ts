@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { aborted, timedOut } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError, timedOut } from '@flotilla/errors/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 
 /**

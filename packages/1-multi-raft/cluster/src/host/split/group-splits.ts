@@ -1,8 +1,6 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
-import { type Split, SplitHistory } from '@flotilla/routing';
-import { NO_SPLITS } from '@flotilla/routing/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
+import { NO_SPLITS, type Split, SplitHistory } from '@flotilla/routing/internal';
 import type { ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import type { SplitCommand } from './split-command.js';
 

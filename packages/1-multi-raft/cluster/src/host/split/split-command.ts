@@ -1,7 +1,6 @@
 import { type Codec, decode, encode, union, varint } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
-import type { Split } from '@flotilla/routing';
-import { SPLIT } from '@flotilla/routing/internal';
+import { SPLIT, type Split } from '@flotilla/routing/internal';
 
 /** First bytes in the log. They share their numbers with the forms of wire's session envelope. */
 const FORK = 128;

@@ -1,8 +1,7 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { invariant } from '@flotilla/errors';
-import { invalidArgument, shutdown } from '@flotilla/errors/internal';
+import { invalidArgument, invariant, shutdown } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { damaged, isDamage } from '@flotilla/sqlite-engine/internal';

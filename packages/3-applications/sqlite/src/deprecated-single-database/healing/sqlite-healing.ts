@@ -1,6 +1,5 @@
 import type { HealingGuide, HealingPlan } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import type { GroupNode } from '@flotilla/node/internal/server';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import type { GroupNode } from '@flotilla/node/internal/server';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

@@ -1,6 +1,5 @@
 import { decode, encode } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion, shown } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { DEFAULT_NAME_RULES, type Write } from '@flotilla/sqlite-engine/internal';
 import { checkCommandBytes, type CommandLog } from '../commands/command-log.js';

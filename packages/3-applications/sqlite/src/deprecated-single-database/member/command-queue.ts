@@ -1,6 +1,5 @@
 import type { CallOptions } from '@flotilla/cluster';
-import { isFlotillaError, type Outcome } from '@flotilla/errors';
-import { aborted, overloaded, timedOut } from '@flotilla/errors/internal';
+import { aborted, isFlotillaError, type Outcome, overloaded, timedOut } from '@flotilla/errors/internal';
 import { delay, onAbort, turn } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Batch, type Results, tryCommands } from '../commands/try-commands.js';

@@ -1,5 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
 import {
   baselineTooHigh,
   checkDrop,

@@ -1,5 +1,4 @@
-import { toHex } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
+import { encode, toHex } from '@flotilla/bytes/internal';
 import { DEFAULT_NAME_RULES } from '@flotilla/sqlite-engine/internal';
 import { expect, test } from 'vitest';
 import { openReplica } from '../../../test/replicas.js';

@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, shown } from '@flotilla/errors/internal';
+import { type FlotillaError, incompatibleVersion, shown } from '@flotilla/errors/internal';
 import { type SqliteRuntime, thisRuntime } from './sqlite-runtime.js';
 
 /** What a trial must know of the other members' SQLite. */

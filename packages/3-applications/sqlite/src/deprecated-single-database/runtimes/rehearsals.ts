@@ -1,10 +1,8 @@
 import { flag, list, optional, rest, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import type { GroupNode } from '@flotilla/node/internal/server';
-import { delay } from '@flotilla/runtime';
-import type { BoundedCache } from '@flotilla/runtime/internal';
+import { type BoundedCache, delay } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { resultCodeOf, statementCache } from '@flotilla/sqlite-engine/internal';
 import type { SqlConnection } from '../connection/sql-connection.js';

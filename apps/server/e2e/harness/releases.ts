@@ -44,6 +44,7 @@ async function bundle(commit: string, folder: string, entry: string, outfile: st
   });
 }
 
+/** The releases up to 0.10 have their packages directly in `packages`, without families. */
 function unpack(commit: string, folder: string): void {
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
   const sources = execFileSync('git', ['archive', commit, 'packages', 'apps/server', 'tsconfig.base.json'], {

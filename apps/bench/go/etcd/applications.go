@@ -2,8 +2,9 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
-	"slices"
+	"os"
 	"strings"
 	"time"
 
@@ -33,7 +34,7 @@ func freshClients(endpoints string, clients int, length time.Duration, keys int,
 	}))
 }
 
-// Prints the median time of a call at the leader, in ms. The lease of the locks is granted beforehand.
+// Prints the times of the calls at the leader as JSON, in ms. The lease of the locks is granted beforehand.
 func timeCalls(endpoints string, call string, calls int) {
 	client := connectToLeader(endpoints)
 	session, err := concurrency.NewSession(client)
@@ -56,5 +57,5 @@ func timeCalls(endpoints string, call string, calls int) {
 		}
 		times = append(times, time.Since(begun).Seconds()*1000)
 	}
-	fmt.Println(slices.Sorted(slices.Values(times[warmUpCalls:]))[calls/2])
+	load.Must(json.NewEncoder(os.Stdout).Encode(times[warmUpCalls:]))
 }

@@ -3,11 +3,8 @@
 //   - "serve" and the flags of etcd;
 //   - "put|get ENDPOINTS CLIENTS SECONDS KEYS VALUE_BYTES" prints a Load as JSON;
 //   - "fresh" and the same arguments and PUTS does that for clients that each connect, put PUTS keys, and close;
-//   - "time ENDPOINTS put|connect|lock CALLS" prints the median time of a call;
-//   - "fill ENDPOINTS KEYS VALUE_BYTES" writes each key once;
-//   - "http etcd|flotilla" and the same arguments does that over HTTP, for Flotilla with the token in FLOTILLA_TOKEN;
-//   - "pairs ENDPOINTS LOCKERS SECONDS own|one" prints lock-unlock pairs per second;
-//   - "hold ENDPOINTS NAME TTL" takes a lock, prints "held", and keeps the lock until it is killed.
+//   - "time ENDPOINTS put|connect|lock CALLS" prints the time of each call;
+//   - "fill ENDPOINTS KEYS VALUE_BYTES" writes each key once.
 package main
 
 import (
@@ -15,71 +12,18 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 
 	"bench/load"
 )
 
-const connections = 8
-
 func connect(endpoints string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), DialTimeout: 10 * time.Second})
 	load.Must(err)
 	return client
-}
-
-func pairs(endpoints string, lockers int, length time.Duration, share string) {
-	clients := make([]*clientv3.Client, min(lockers, connections))
-	for i := range clients {
-		clients[i] = connect(endpoints)
-	}
-	var done atomic.Int64
-	var counting atomic.Bool
-	var over atomic.Bool
-	var all sync.WaitGroup
-	for i := 0; i < lockers; i++ {
-		session, err := concurrency.NewSession(clients[i%len(clients)], concurrency.WithTTL(10))
-		load.Must(err)
-		name := "/lock"
-		if share == "own" {
-			name = fmt.Sprintf("/lock/%d", i)
-		}
-		all.Add(1)
-		go func() {
-			defer all.Done()
-			for !over.Load() {
-				mutex := concurrency.NewMutex(session, name)
-				load.Must(mutex.Lock(context.Background()))
-				load.Must(mutex.Unlock(context.Background()))
-				if counting.Load() {
-					done.Add(1)
-				}
-			}
-		}()
-	}
-	time.Sleep(time.Second)
-	begun := time.Now()
-	counting.Store(true)
-	time.Sleep(length)
-	counting.Store(false)
-	rate := float64(done.Load()) / time.Since(begun).Seconds()
-	over.Store(true)
-	all.Wait()
-	fmt.Println(rate)
-}
-
-func hold(endpoints string, name string, ttl int) {
-	session, err := concurrency.NewSession(connect(endpoints), concurrency.WithTTL(ttl))
-	load.Must(err)
-	load.Must(concurrency.NewMutex(session, name).Lock(context.Background()))
-	fmt.Println("held")
-	select {}
 }
 
 // Flotilla's client sends each request to the leader. This one does too, which saves etcd a hop.
@@ -132,8 +76,6 @@ func main() {
 	switch args[0] {
 	case "serve":
 		etcdmain.Main(append([]string{"etcd"}, args[1:]...))
-	case "pairs":
-		pairs(args[1], load.Number(args[2]), load.Duration(args[3]), args[4])
 	case "put", "get":
 		requests(args[0], args[1], load.Number(args[2]), load.Duration(args[3]), load.Number(args[4]), load.Number(args[5]))
 	case "fresh":
@@ -142,9 +84,5 @@ func main() {
 		timeCalls(args[1], args[2], load.Number(args[3]))
 	case "fill":
 		fill(args[1], load.Number(args[2]), load.Number(args[3]))
-	case "http":
-		httpRequests(args[1], args[2], args[3], load.Number(args[4]), load.Duration(args[5]), load.Number(args[6]), load.Number(args[7]))
-	case "hold":
-		hold(args[1], args[2], load.Number(args[3]))
 	}
 }

@@ -4,23 +4,20 @@ import { FlotillaClient } from '@flotilla/client';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Transport } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
-import { MEMBER } from '../machines/machines-command.js';
 
 /** The servers and the client of one build. A first write depends on both. */
 export interface Build {
   /** The `flotilla` command; undefined for this build. */
   readonly program: string | undefined;
-  /** The program of a member with a typed machine. */
-  readonly member: string;
   /** @param route Replaces each address that the client dials */
-  connect(endpoints: readonly string[], route?: (address: string) => string, token?: string): Promise<FlotillaClient>;
+  connect(endpoints: readonly string[], route?: (address: string) => string): Promise<FlotillaClient>;
 }
 
 const OWN_MODULES = { FlotillaClient, systemRuntime, webSocketTransport };
 
-export const THIS_BUILD: Build = { program: undefined, member: MEMBER, connect: connectWith(OWN_MODULES) };
+export const THIS_BUILD: Build = { program: undefined, connect: connectWith(OWN_MODULES) };
 
-/** @param clone The folder of a clone that is built, its benchmarks included */
+/** @param clone The folder of a clone that is built */
 export async function buildIn(clone: string): Promise<Build> {
   const folder = resolve(clone);
   const files = ['client/dist/index.js', 'runtime/dist/system.js', 'transport-ws/dist/index.js'];
@@ -29,13 +26,12 @@ export async function buildIn(clone: string): Promise<Build> {
   );
   return {
     program: join(folder, 'apps/server/bin/flotilla.js'),
-    member: join(folder, 'apps/bench/dist/machines/machine-member.js'),
     connect: connectWith(Object.assign({}, ...loaded) as typeof OWN_MODULES),
   };
 }
 
 function connectWith(modules: typeof OWN_MODULES): Build['connect'] {
-  return (endpoints, route = (address) => address, token) => {
+  return (endpoints, route = (address) => address) => {
     const direct = modules.webSocketTransport({ runtime: modules.systemRuntime });
     const routed: Transport = {
       schemes: direct.schemes,
@@ -44,11 +40,6 @@ function connectWith(modules: typeof OWN_MODULES): Build['connect'] {
       close: () => direct.close(),
       [Symbol.asyncDispose]: () => direct.close(),
     };
-    return modules.FlotillaClient.connect({
-      endpoints,
-      transports: [routed],
-      closeTransports: true,
-      ...(token !== undefined && { token }),
-    });
+    return modules.FlotillaClient.connect({ endpoints, transports: [routed], closeTransports: true });
   };
 }

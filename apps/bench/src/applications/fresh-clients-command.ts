@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Load, medianOf, runLoad } from '../figures/load.js';
+import { type Load, runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { ratioOf, spreadOf } from '../figures/spread.js';
 import type { Row, Table } from '../figures/table.js';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Unmeasured } from '../peers/go-program.js';
@@ -12,7 +13,7 @@ export const FRESH_CLIENTS: Measurement = {
   name: 'fresh-clients',
   description: `Measures clients that each connect, put different keys one after the other, and close, in turns with etcd.
 --beside takes the folder of another built clone, to compare with its servers and its client instead.`,
-  flags: { clients: '1,16', puts: '100', seconds: '2', runs: '3', 'warm-up': '10', beside: 'etcd' },
+  flags: { clients: '1,16', puts: '100', seconds: '2', runs: '5', 'warm-up': '10', beside: 'etcd' },
   measure,
 };
 
@@ -33,14 +34,18 @@ async function measure(flags: Flags): Promise<Table> {
   const name = beside === 'etcd' ? 'etcd' : 'other';
   const rows: Row[] = [];
   for (const clients of flags.numbers('clients')) {
-    const ours: Load[] = [];
-    const theirs: Load[] = [];
+    const ours: number[] = [];
+    const theirs: number[] = [];
     for (let run = 0; run < flags.number('runs'); run++) {
-      ours.push(await flotilla.load(clients, seconds));
-      if (other !== undefined) theirs.push(await other.load(clients, seconds));
+      ours.push(puts * (await flotilla.load(clients, seconds)).perSecond);
+      if (other !== undefined) theirs.push(puts * (await other.load(clients, seconds)).perSecond);
     }
-    const [our, their] = [puts * medianOf(ours, 'perSecond'), puts * medianOf(theirs, 'perSecond')];
-    rows.push({ 'clients at once': clients, 'puts per s': our, [`${name} puts per s`]: their, ratio: our / their });
+    rows.push({
+      'clients at once': clients,
+      'puts per s': spreadOf(ours),
+      [`${name} puts per s`]: spreadOf(theirs),
+      ratio: ratioOf(ours, theirs),
+    });
   }
   return { rows, notes: peer.isMeasured ? [] : [`etcd was not measured: ${peer.reason}`] };
 }

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts, Server, Servers, temporaryFolder } from '@flotilla/fleet';
-import { elapsedMs, median } from '../figures/load.js';
+import { elapsedMs } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { spreadOf } from '../figures/spread.js';
 import type { Row, Table } from '../figures/table.js';
-import { withMembers } from '../machines/machines-command.js';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Unmeasured } from '../peers/go-program.js';
 import { startServers, whyRestless } from '../processes/local-servers.js';
@@ -19,8 +19,8 @@ export const ROUND_TRIPS: Measurement = {
   measure,
 };
 
-/** The median time of each call, in ms. NaN for a call that the system does not have. */
-type Times = Readonly<Record<'newKey' | 'connect' | 'lock' | 'command', number>>;
+/** The times of the calls of each kind, in ms. */
+type Times = Readonly<Record<'newKey' | 'connect' | 'lock', readonly number[]>>;
 
 interface Plan {
   /** The round trip between servers that are apart, and that between a distant client and the servers, in ms. */
@@ -44,41 +44,37 @@ async function measure(flags: Flags): Promise<Table> {
   const theirs = beside === 'etcd' ? await timesOfEtcd(plan) : await timesOfFlotilla(await buildIn(beside), plan);
   const name = beside === 'etcd' ? 'etcd' : 'other';
   const row = (call: string, field: keyof Times, roundTripMs: number): Row => {
-    const [our, their] = [ours[field], 'reason' in theirs ? Number.NaN : theirs[field]];
+    const [our, their] = [ours[field], 'reason' in theirs ? [] : theirs[field]];
     return {
       call,
-      'round trips': our / roundTripMs,
-      [`${name} round trips`]: their / roundTripMs,
-      ms: our,
-      [`${name} ms`]: their,
+      'round trips': spreadOf(our.map((ms) => ms / roundTripMs)),
+      [`${name} round trips`]: spreadOf(their.map((ms) => ms / roundTripMs)),
     };
   };
   const rows = [
     row(`servers ${plan.serversMs} ms apart: put a new key`, 'newKey', plan.serversMs),
     row(`client ${plan.clientMs} ms away: connect and put`, 'connect', plan.clientMs),
     row(`client ${plan.clientMs} ms away: lock and release`, 'lock', plan.clientMs),
-    row(`client ${plan.clientMs} ms away: first command of a machine`, 'command', plan.clientMs),
   ];
   return { rows, notes: 'reason' in theirs ? [`etcd was not measured: ${theirs.reason}`] : [] };
 }
 
-/** The median of some calls, one after the other. Two more come first, as a warm-up. */
-async function medianMs({ calls }: Plan, time: (number: number) => Promise<number>): Promise<number> {
+/** The times of some calls, one after the other. Two more come first, as a warm-up. */
+async function timesMs({ calls }: Plan, time: (number: number) => Promise<number>): Promise<number[]> {
   const times: number[] = [];
   for (let number = 0; number < calls + 2; number++) times.push(await time(number));
-  return median(times.slice(2));
+  return times.slice(2);
 }
 
 async function timesOfFlotilla(build: Build, plan: Plan): Promise<Times> {
   return {
     newKey: await timeNewKey(build, plan),
     ...(await timeDistantClient(build, plan)),
-    command: await timeFirstCommand(build, plan),
   };
 }
 
 /** The servers reach each other through the proxies that they advertise. The client stands beside each. */
-async function timeNewKey(build: Build, plan: Plan): Promise<number> {
+async function timeNewKey(build: Build, plan: Plan): Promise<number[]> {
   await using folder = await temporaryFolder();
   await using links = new LongLinks(plan.serversMs);
   const ports = await Promise.all([1, 2, 3].map(() => freePorts(2)));
@@ -94,7 +90,7 @@ async function timeNewKey(build: Build, plan: Plan): Promise<number> {
   await servers.until('the cluster is at rest', (statuses) => whyRestless(statuses, 'spread'));
   await delay(REST_MS);
   await using client = await build.connect(servers.endpoints);
-  return await medianMs(plan, (number) => elapsedMs(() => client.put(`user/${number}`, 'x')));
+  return await timesMs(plan, (number) => elapsedMs(() => client.put(`user/${number}`, 'x')));
 }
 
 /** Each client is new, and knows one address. */
@@ -104,34 +100,20 @@ async function timeDistantClient(build: Build, plan: Plan): Promise<Pick<Times, 
   await links.open(servers.endpoints);
   await delay(REST_MS);
   const open = (): ReturnType<Build['connect']> => build.connect(servers.endpoints.slice(0, 1), links.route);
-  const connect = await medianMs(plan, async (number) => {
+  const connect = await timesMs(plan, async (number) => {
     const begun = performance.now();
     await using client = await open();
     await client.put(`page/${number}`, 'x');
     return performance.now() - begun;
   });
   await using client = await open();
-  const lock = await medianMs(plan, (number) => elapsedMs(() => client.lock(`job/${number}`, () => undefined)));
+  const lock = await timesMs(plan, (number) => elapsedMs(() => client.lock(`job/${number}`, () => undefined)));
   return { connect, lock };
 }
 
-/** Each client is new, and has connected to all members. */
-function timeFirstCommand(build: Build, plan: Plan): Promise<number> {
-  return withMembers(async (_members, endpoints) => {
-    await using links = new LongLinks(plan.clientMs);
-    await links.open(endpoints);
-    await delay(REST_MS);
-    return await medianMs(plan, async (number) => {
-      await using client = await build.connect(endpoints, links.route);
-      const instance = client.machine().of(`warehouse-${number}`);
-      return await elapsedMs(async () => instance['add']?.('apple', 1));
-    });
-  }, build.member);
-}
-
 async function timesOfEtcd({ serversMs, clientMs, calls }: Plan): Promise<Times | Unmeasured> {
-  const time = async (etcd: EtcdCluster, call: string, endpoints?: readonly string[]): Promise<number> =>
-    Number(await etcd.run('time', [call, calls], endpoints?.join()));
+  const time = async (etcd: EtcdCluster, call: string, endpoints?: readonly string[]): Promise<number[]> =>
+    JSON.parse(await etcd.run('time', [call, calls], endpoints?.join())) as number[];
   await using peerLinks = new LongLinks(serversMs);
   const started = await EtcdCluster.start((urls) => peerLinks.open(urls));
   if (!started.isMeasured) return started;
@@ -146,6 +128,5 @@ async function timesOfEtcd({ serversMs, clientMs, calls }: Plan): Promise<Times 
     newKey,
     connect: await time(etcd, 'connect', distant),
     lock: await time(etcd, 'lock', distant),
-    command: Number.NaN,
   };
 }

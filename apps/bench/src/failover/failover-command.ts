@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
-import type { Fleet } from '@flotilla/fleet';
-import { median, runLoad } from '../figures/load.js';
+import type { Fleet, Server } from '@flotilla/fleet';
+import { runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { spreadOf } from '../figures/spread.js';
 import type { Row, Table } from '../figures/table.js';
 import { connect, startServers } from '../processes/local-servers.js';
 import { keyOf } from '../puts/stores.js';
@@ -27,7 +28,8 @@ async function measure(flags: Flags): Promise<Table> {
     await using client = await connect(servers.endpoints);
     const put = (number: number) => client.put(keyOf(number), VALUE);
     await runLoad(16, delay(CALM_MS), put);
-    const rolling = await runLoad(1, restartAll(servers), put);
+    const longestPuts: number[] = [];
+    for (const server of servers.list) longestPuts.push((await runLoad(1, restart(server), put)).worst);
     const times: number[] = [];
     for (let kill = 0; kill < kills; kill++) {
       await runLoad(1, delay(CALM_MS), put);
@@ -35,22 +37,18 @@ async function measure(flags: Flags): Promise<Table> {
     }
     rows.push({
       groups,
-      'killed, median ms': median(times),
-      'killed, worst ms': Math.max(...times),
-      'rolling restart, p99 ms': rolling.p99,
-      'rolling restart, worst ms': rolling.worst,
+      'pause after a kill, ms': spreadOf(times),
+      'longest put during a restart, ms': spreadOf(longestPuts),
     });
   }
   return { rows, notes: [] };
 }
 
-async function restartAll(servers: Fleet): Promise<void> {
-  for (const server of servers.list) {
-    await server.stop();
-    server.start();
-    await server.ready();
-    await delay(CALM_MS);
-  }
+async function restart(server: Server): Promise<void> {
+  await server.stop();
+  server.start();
+  await server.ready();
+  await delay(CALM_MS);
 }
 
 /** Resolves to the time until the key is written again, in ms. The server then runs again. */

@@ -38,17 +38,3 @@ export async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
   await work();
   return performance.now() - begin;
 }
-
-/** The median. NaN if there are no numbers. */
-export function median(numbers: readonly number[]): number {
-  const sorted = numbers.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  const low = sorted[Math.floor(middle)] ?? Number.NaN;
-  const high = sorted[Math.ceil(middle)] ?? Number.NaN;
-  return (low + high) / 2;
-}
-
-/** The median of a field over several runs. NaN without runs. */
-export function medianOf<Field extends string>(runs: readonly Record<NoInfer<Field>, number>[], field: Field): number {
-  return median(runs.map((run) => run[field]));
-}

@@ -1,5 +1,8 @@
-/** A number, a name, or null for something that was not measured. */
-export type Cell = number | string | null;
+/** One figure of several runs. */
+export type Spread = Readonly<Record<'median' | 'lowest' | 'highest', number>>;
+
+/** A number, a figure of several runs, a name, or null for something that was not measured. */
+export type Cell = number | Spread | string | null;
 
 /** One line of results, by the names of the columns. */
 export type Row = Readonly<Record<string, Cell>>;
@@ -10,12 +13,17 @@ export interface Table {
   readonly notes: readonly string[];
 }
 
-/** A number with three significant digits, or with all digits before the point. */
+/** A number with three significant digits, or with all digits before the point. A spread reads `5 (4–7)`. */
 export function cellText(cell: Cell | undefined): string {
   if (typeof cell === 'string') return cell;
+  if (isSpread(cell)) return `${cellText(cell.median)} (${cellText(cell.lowest)}–${cellText(cell.highest)})`;
   if (typeof cell !== 'number' || !Number.isFinite(cell)) return '-';
   if (Number.isInteger(cell) || Math.abs(cell) >= 100) return Math.round(cell).toLocaleString('en-US');
   return cell.toPrecision(3);
+}
+
+function isSpread(cell: Cell | undefined): cell is Spread {
+  return typeof cell === 'object' && cell !== null;
 }
 
 /** The table as Markdown. `pad` aligns the columns, for a terminal. */
@@ -45,12 +53,8 @@ export function rowsOf(figures: Figures, name: string, where: Row = {}): readonl
   return (figures[name]?.rows ?? []).filter((row) => Object.keys(where).every((key) => row[key] === where[key]));
 }
 
-/** The number in a column. NaN if it was not measured. */
+/** The number or the median in a column. NaN if it was not measured. */
 export function numberIn(row: Row, column: string): number {
-  return Number(row[column] ?? Number.NaN);
-}
-
-/** A row with a figure, another to compare it with, and their ratio. */
-export function compared(figure: string, value: number, beside: string, other: number): Row {
-  return { figure, value, beside, 'its value': other, ratio: value / other };
+  const cell = row[column];
+  return isSpread(cell) ? cell.median : Number(cell ?? Number.NaN);
 }

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts, Subprocess } from '@flotilla/fleet';
-import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { fieldOf, ratioOf, spreadOf } from '../figures/spread.js';
 import type { Row, Table } from '../figures/table.js';
 import { buildGoProgram, type GoProgram } from '../peers/go-program.js';
 import { type GroupsLoad, Members } from './members.js';
@@ -17,7 +17,7 @@ export const GROUPS: Measurement = {
   name: 'groups',
   description:
     'Measures durable proposals of 256 bytes to the groups of three MultiRaft nodes, in turns with two setups of dragonboat.',
-  flags: { groups: '1,8,48', clients: '2048', seconds: '1.5', runs: '3' },
+  flags: { groups: '1,8,48', clients: '2048', seconds: '1.5', runs: '5' },
   measure,
 };
 
@@ -27,11 +27,10 @@ async function measure(flags: Flags): Promise<Table> {
   using program = built.isMeasured ? built : undefined;
   const rows: Row[] = [];
   for (const groups of flags.numbers('groups')) {
-    await using members = await Members.start(3);
+    await using members = await Members.start(groups);
     await using tan = program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'tan']));
     await using shared =
       program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'shared']));
-    await members.growTo(groups);
     const ids = Array.from({ length: groups }, (_, at) => at + 1);
     const ours: GroupsLoad[] = [];
     const theirs: Record<Log, GroupsLoad[]> = { tan: [], shared: [] };
@@ -48,17 +47,17 @@ async function measure(flags: Flags): Promise<Table> {
 
 /** Flotilla is compared with the faster setup. */
 function compared(ours: readonly GroupsLoad[], tan: readonly GroupsLoad[], shared: readonly GroupsLoad[]): Row {
-  const [tanRate, sharedRate] = [medianOf(tan, 'perSecond'), medianOf(shared, 'perSecond')];
-  const theirs = tanRate > sharedRate ? tan : shared;
-  const [our, their] = [medianOf(ours, 'perSecond'), medianOf(theirs, 'perSecond')];
+  const ratesOf = (loads: readonly GroupsLoad[]): number[] => fieldOf(loads, 'perSecond');
+  const medianRateOf = (loads: readonly GroupsLoad[]): number => spreadOf(ratesOf(loads))?.median ?? 0;
+  const [theirs, setup] =
+    medianRateOf(tan) > medianRateOf(shared) ? [tan, 'a log per group'] : [shared, 'a shared log'];
   return {
-    'per s': our,
-    'dragonboat per s': their,
-    ratio: our / their,
-    'p99 ms': medianOf(ours, 'p99'),
-    'dragonboat p99 ms': medianOf(theirs, 'p99'),
-    'dragonboat with a log per group': tanRate,
-    'with a shared log': sharedRate,
+    'per s': spreadOf(ratesOf(ours)),
+    'dragonboat per s': spreadOf(ratesOf(theirs)),
+    ratio: ratioOf(ratesOf(ours), ratesOf(theirs)),
+    'p99 ms': spreadOf(fieldOf(ours, 'p99')),
+    'dragonboat p99 ms': spreadOf(fieldOf(theirs, 'p99')),
+    'faster setup of dragonboat': theirs.length > 0 ? setup : null,
   };
 }
 

@@ -6,7 +6,7 @@ import { answersOk, freePort, Subprocess } from '@flotilla/fleet';
 import { build } from 'esbuild';
 
 /** Relative to `dist`. */
-const WORKERS = new URL('../workerd/', import.meta.url);
+const WORKER = fileURLToPath(new URL('../workerd/application.js', import.meta.url));
 const READY_MS = 30_000;
 /** So many objects are created in one request, which would otherwise time out. */
 const CREATED_AT_ONCE = 500;
@@ -28,15 +28,11 @@ export class DurableObjects implements AsyncDisposable {
   }
 
   /** @param settings The worker gets them as `env.SETTINGS` */
-  static async start(
-    folder: string,
-    worker: 'one-statement.js' | 'application.js',
-    settings: object,
-  ): Promise<DurableObjects> {
+  static async start(folder: string, settings: object): Promise<DurableObjects> {
     const address = `127.0.0.1:${await freePort()}`;
     await mkdir(join(folder, 'data'), { recursive: true });
-    const [entry, outfile] = [fileURLToPath(new URL(worker, WORKERS)), join(folder, 'worker.js')];
-    await build({ entryPoints: [entry], outfile, bundle: true, format: 'esm', external: ['cloudflare:workers'] });
+    const outfile = join(folder, 'worker.js');
+    await build({ entryPoints: [WORKER], outfile, bundle: true, format: 'esm', external: ['cloudflare:workers'] });
     await writeFile(join(folder, 'settings.json'), JSON.stringify(settings));
     await writeFile(join(folder, 'config.capnp'), configuration(address));
     // The path of the program itself: what npm links is a script that starts it.

@@ -21,7 +21,7 @@ export interface GoProgram extends Disposable {
 }
 
 /** Builds a program of the folder `go`. It builds in a copy, because Go adds the modules that it fetches to go.mod. */
-export function buildGoProgram(name: 'etcd' | 'etcd-raft' | 'dragonboat'): GoProgram | Unmeasured {
+export function buildGoProgram(name: 'etcd' | 'dragonboat'): GoProgram | Unmeasured {
   try {
     execFileSync('go', ['version'], { stdio: 'ignore' });
   } catch {

@@ -1,12 +1,5 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
-import {
-  Fleet,
-  type RuntimeName,
-  type Server,
-  type ServerStatus,
-  type Settings,
-  temporaryFolder,
-} from '@flotilla/fleet';
+import { Fleet, type RuntimeName, type Server, type ServerStatus, temporaryFolder } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import type { Probe } from './probe.js';
@@ -21,13 +14,11 @@ export type Leaders = 'spread' | 'together';
  * Starts three servers with the default settings, and waits until their leaders are in place.
  *
  * @param program The `flotilla` command of another build.
- * @param settings Those of all servers, or of each by its number (≥ 1).
  * @param runtime Only servers on Node answer a `Probe`.
  */
 export async function startServers(
   groups?: number,
   program?: string,
-  settings: Settings | ((number: number) => Settings) = {},
   leaders: Leaders = 'spread',
   runtime: RuntimeName = 'node',
 ): Promise<Fleet> {
@@ -37,10 +28,7 @@ export async function startServers(
     runtimes: [runtime],
     ...(runtime === 'node' && { nodeFlags: ['--import', PROBE], ipc: true }),
     settings: { logLevel: 'error' },
-    perServer: (number) => ({
-      ...(typeof settings === 'function' ? settings(number) : settings),
-      ...(leaders === 'together' && { label: [`host=${number}`], leaderPreference: ['host=1'] }),
-    }),
+    perServer: (number) => (leaders === 'together' ? { label: [`host=${number}`], leaderPreference: ['host=1'] } : {}),
   });
   try {
     await servers.until('the cluster is at rest', (statuses) => whyRestless(statuses, leaders));
@@ -75,9 +63,4 @@ export function cpuMeter(servers: readonly Server[]): () => Promise<number> {
     const seconds = await Promise.all(probes.map((probe) => probe.call('cpuSeconds')));
     return seconds.reduce((sum, each) => sum + each);
   };
-}
-
-/** The heap and the buffers of each server, in bytes. */
-export function memoryOf(servers: readonly Server[]): Promise<number[]> {
-  return Promise.all(servers.map((server) => new Remote<Probe>(server.process).call('usedBytes')));
 }

@@ -1,8 +1,8 @@
-import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { fieldOf, ratioOf, spreadOf } from '../figures/spread.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
 import type { Leaders } from '../processes/local-servers.js';
-import { measureDisk } from './disk.js';
+import { type DiskRates, measureDisk } from './disk.js';
 import { type Run, run, startFlotilla, startPeer, warmUp } from './stores.js';
 
 export const PUTS: Measurement = {
@@ -26,15 +26,8 @@ local servers. --beside takes the flotilla command of another build, to compare 
 export const TOGETHER: Measurement = {
   name: 'together',
   description: 'Like puts, but a leader preference keeps all leaders of Flotilla on one server.',
-  flags: { ...PUTS.flags, runs: '3', runtimes: 'node' },
+  flags: { ...PUTS.flags, clients: '1,16', runtimes: 'node' },
   measure: (flags) => measure(flags, 'together'),
-};
-
-export const ONE_GROUP: Measurement = {
-  name: 'one-group',
-  description: 'Like puts, but Flotilla has a single data group, as etcd has.',
-  flags: { ...PUTS.flags, operations: 'put', groups: '1', runs: '3', runtimes: 'node' },
-  measure,
 };
 
 async function measure(flags: Flags, leaders: Leaders = 'spread'): Promise<Table> {
@@ -59,38 +52,32 @@ async function measure(flags: Flags, leaders: Leaders = 'spread'): Promise<Table
         if (other !== undefined) theirs.push(await run(other, operation, clients, seconds));
         if (onDeno !== undefined) ofDeno.push(await run(onDeno, operation, clients, seconds));
       }
-      const deno = medianOf(ofDeno, 'perSecond');
+      const deno = fieldOf(ofDeno, 'perSecond');
       rows.push({
         operation,
         clients,
         ...compared(ours, theirs, beside === 'etcd' ? 'etcd' : 'other'),
-        ...(hasDeno && { 'Deno per s': deno, 'Deno / Node': deno / medianOf(ours, 'perSecond') }),
+        ...(hasDeno && { 'Deno per s': spreadOf(deno), 'Deno / Node': ratioOf(deno, fieldOf(ours, 'perSecond')) }),
       });
     }
   }
-  const { overwrite, append } = await measureDisk(0.5);
+  const disks: DiskRates[] = [];
+  for (let turn = 0; turn < runs; turn++) disks.push(await measureDisk(0.2));
+  const [overwrite, append] = [spreadOf(fieldOf(disks, 'overwrite')), spreadOf(fieldOf(disks, 'append'))];
   const disk = `The disk alone, 4 KiB at a time: ${cellText(overwrite)} durable overwrites/s, ${cellText(append)} synced appends/s.`;
   return { rows, notes: peer.isMeasured ? [disk] : [disk, `etcd was not measured: ${peer.reason}`] };
 }
 
 function compared(ours: readonly Run[], theirs: readonly Run[], peer: string): Row {
   const both = (column: string, field: keyof Run): Row => ({
-    [column]: medianOf(ours, field),
-    [`${peer} ${column}`]: medianOf(theirs, field),
+    [column]: spreadOf(fieldOf(ours, field)),
+    [`${peer} ${column}`]: spreadOf(fieldOf(theirs, field)),
   });
-  const ratio = (field: keyof Run): number => medianOf(ours, field) / medianOf(theirs, field);
   return {
     ...both('per s', 'perSecond'),
-    ratio: ratio('perSecond'),
-    'ratios of the runs': spreadOf(ours.map(({ perSecond }, at) => perSecond / (theirs[at]?.perSecond ?? Number.NaN))),
+    ratio: ratioOf(fieldOf(ours, 'perSecond'), fieldOf(theirs, 'perSecond')),
     ...both('p50 ms', 'p50'),
     ...both('p99 ms', 'p99'),
     ...both('CPU µs', 'cpu'),
-    'CPU ratio': ratio('cpu'),
   };
-}
-
-function spreadOf(ratios: readonly number[]): string {
-  const [least, most] = [Math.min(...ratios), Math.max(...ratios)];
-  return Number.isNaN(least) ? '-' : `${least.toFixed(1)} to ${most.toFixed(1)}`;
 }

@@ -52,7 +52,7 @@ export function keyOf(request: number, keys: number = KEYS): string {
 }
 
 /** Writes all keys that `keyOf` gives for this count. */
-export async function fillKeys(client: FlotillaClient, count: number, value: Uint8Array): Promise<void> {
+async function fillKeys(client: FlotillaClient, count: number, value: Uint8Array): Promise<void> {
   const loops = Array.from({ length: FILLING_CLIENTS }, async (_, first) => {
     for (let key = first; key < count; key += FILLING_CLIENTS) await client.put(`key-${key}`, value);
   });
@@ -67,7 +67,7 @@ export async function startFlotilla(
   program?: string,
   runtime: RuntimeName = 'node',
 ): Promise<Store> {
-  const servers = await startServers(groups, program, {}, leaders, runtime);
+  const servers = await startServers(groups, program, leaders, runtime);
   const client = await connect(servers.endpoints);
   const value = new Uint8Array(valueBytes).fill(7);
   let keys = KEYS;

@@ -1,10 +1,10 @@
-import { cellText, type Figures, numberIn, type Row, rowsOf, type Table, tableText } from '../figures/table.js';
+import { type Figure, type Figures, type Row, rowsOf, tableText } from '../figures/table.js';
 
 const SECTION = /<!-- figures: (\S+) -->[^]*?<!-- end -->/g;
 
 /**
- * Replaces the text between each `<!-- figures: NAME -->` and `<!-- end -->` of a page. `NAME:short` leaves out the
- * conditions of the run, and the columns of medians and CPU time. `NAME:machine` has only the day and the computer.
+ * Replaces the text between each `<!-- figures: NAME -->` and `<!-- end -->` of a page with a table, its command and
+ * its computer. `NAME:short` leaves out the notes and the details, and `NAME:headline` keeps only rates and ratios.
  */
 export function fillPage(page: string, figures: Figures): string {
   return page.replaceAll(
@@ -14,33 +14,34 @@ export function fillPage(page: string, figures: Figures): string {
 }
 
 function section(name: string, figures: Figures): string {
-  if (name === 'headline') return tableText(headlineOf(figures));
   const [benchmark = '', form] = name.split(':');
   const figure = figures[benchmark];
   if (figure === undefined) return 'Not measured.';
-  if (form === 'machine') return `Measured on ${figure.machine}.`;
-  if (form === 'short') return tableText({ rows: figure.rows.map(withoutDetails), notes: [] });
-  const [before, after] = figure.busyPercent;
-  const load = `Other work used ${before} % of the processors before the run and ${after} % after it.`;
-  return `${tableText(figure)}\n\n\`npm run bench -- ${name}\`, ${figure.machine}.\n${load}`;
+  const source = `\`npm run bench -- ${benchmark}\`, ${figure.machine}.`;
+  if (form === undefined) return `${tableText(figure)}\n\n${source}\n${otherWork(figure)}`;
+  const rows = form === 'short' ? withoutColumns(figure.rows, /p50|CPU|Deno per s/) : headlineOf(figures, benchmark);
+  return `${tableText({ rows, notes: [] })}\n\n${source}`;
 }
 
-function withoutDetails(row: Row): Row {
-  return Object.fromEntries(Object.entries(row).filter(([column]) => !/p50|CPU/.test(column)));
+function otherWork({ busyPercent: [before, after] }: Figure): string {
+  return `Other work used ${before} % of the processors before the run and ${after} % after it.`;
 }
 
-function headlineOf(figures: Figures): Table {
-  const rate = (where: Row): string =>
-    rowsOf(figures, 'puts', where)
-      .map(
-        (row) =>
-          `${cellText(row['per s'])} (${numberIn(row, 'ratio').toFixed(1)} × etcd; runs: ${cellText(row['ratios of the runs'])})`,
-      )
-      .join();
-  const rows = rowsOf(figures, 'puts', { operation: 'put' }).map(({ clients = null }) => ({
-    clients,
-    'durable puts per second': rate({ operation: 'put', clients }),
-    'linearizable gets per second': rate({ operation: 'get', clients }),
-  }));
-  return { rows, notes: [] };
+function withoutColumns(rows: readonly Row[], names: RegExp): Row[] {
+  return rows.map((row) => Object.fromEntries(Object.entries(row).filter(([column]) => !names.test(column))));
+}
+
+/** The rows for the README. Puts and gets stand side by side. */
+function headlineOf(figures: Figures, benchmark: string): Row[] {
+  if (benchmark !== 'puts') return withoutColumns(rowsOf(figures, benchmark), /Deno/);
+  return rowsOf(figures, 'puts', { operation: 'put' }).map(({ clients = null, ...put }) => {
+    const [get] = rowsOf(figures, 'puts', { operation: 'get', clients });
+    return {
+      clients,
+      'durable puts per s': put['per s'] ?? null,
+      'puts ÷ etcd': put['ratio'] ?? null,
+      'linearizable gets per s': get?.['per s'] ?? null,
+      'gets ÷ etcd': get?.['ratio'] ?? null,
+    };
+  });
 }

@@ -11,7 +11,7 @@ import { barChartSvg, plotsOf } from './plots.js';
 export const REPORT_USAGE: string = `bench report [NAME…] [--draw-only]
 
 Runs the benchmarks of docs/reference/performance.md, or the named ones, and stores the results in docs/reference/performance/figures.json.
-Then makes that page's tables and plots, the README's table and apps/bench/RESULTS.md, from the file. --draw-only measures nothing.`;
+Then makes that page's tables and plots, the README's tables and apps/bench/RESULTS.md, from the file. --draw-only measures nothing.`;
 
 const GIB = 1024 ** 3;
 const ROOT = new URL('../../../', import.meta.url);
@@ -47,14 +47,15 @@ function measurementNamed(name: string): Measurement {
 async function measureFigure(measurement: Measurement): Promise<Figure> {
   const before = await busyPercent();
   const table = await measurement.measure(parseFlags(measurement, []));
-  return { machine: describeMachine(), busyPercent: [before, await busyPercent()], ...table };
+  return { machine: await describeMachine(), busyPercent: [before, await busyPercent()], ...table };
 }
 
-/** The day, the hardware and the software of a measurement. */
-function describeMachine(): string {
+/** The release, the day, the hardware and the software of a measurement. */
+async function describeMachine(): Promise<string> {
+  const { version } = JSON.parse(await readFile(new URL('package.json', ROOT), 'utf8')) as { version: string };
   const day = new Date().toISOString().slice(0, 10);
   const hardware = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / GIB)} GiB`;
-  return `${day}, ${hardware}, ${type()}, Node ${process.versions.node}`;
+  return `Flotilla ${version}, ${day}, ${hardware}, ${type()}, Node ${process.versions.node}`;
 }
 
 /** How busy the processors are during the next second, in percent. */

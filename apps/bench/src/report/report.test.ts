@@ -5,7 +5,7 @@ import { barChartSvg, plotsOf } from './plots.js';
 
 const rows = [
   { groups: 1, 'per s': 1234.5, ratio: 0.5 },
-  { groups: 48, 'per s': 2000, ratio: 1.99 },
+  { groups: 48, 'per s': { median: 2000, lowest: 1900, highest: 2500 }, ratio: 1.99 },
 ];
 const figures: Figures = { groups: { machine: 'a machine', busyPercent: [1, 2], rows, notes: [] } };
 const page = (name: string): string => `before\n<!-- figures: ${name} -->stale<!-- end -->\nafter`;
@@ -17,10 +17,10 @@ test('filling a page replaces its figures and keeps the text around them', () =>
   expect(fillPage(filled, figures)).toBe(filled);
 });
 
-test('a short table has its figures without the conditions of the run', () => {
+test('a short table has the spread of its figures, its command and its computer', () => {
   const filled = fillPage(page('groups:short'), figures);
-  expect(filled).toContain('| 48 | 2,000 | 1.99 |');
-  expect(filled).not.toContain('a machine');
+  expect(filled).toContain('| 48 | 2,000 (1,900–2,500) | 1.99 |');
+  expect(filled).toContain('`npm run bench -- groups`, a machine.');
 });
 
 test('plots are valid when the other system was not measured', () => {

@@ -1,19 +1,18 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts, repository, type RuntimeName, serverPermissions, temporaryFolder } from '@flotilla/fleet';
-import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
+import { fieldOf, ratioOf, spreadOf } from '../figures/spread.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
 import { DurableObjects } from '../peers/durable-objects.js';
 import { Remote } from '../processes/remote.js';
 import type { TeamProcess } from './team-member.js';
-import { sum } from './tenant-cluster.js';
 
 export const APPLICATION: Measurement = {
   name: 'application',
   description: `Measures an application that is written as the guide says, on Node and on Deno, in turns with the same code in workerd.
 Each number of tenants has the size at the same place of --kib. It needs 4 GiB of disk.`,
-  flags: { tenants: '1500,30', kib: '300,600', callers: '48', seconds: '3', rounds: '3' },
+  flags: { tenants: '1500,30', kib: '300,600', callers: '48', seconds: '3', rounds: '5' },
   measure,
 };
 
@@ -38,7 +37,7 @@ async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]>
   await using folder = await temporaryFolder();
   await using onNode = await membersOn('node', folder.path);
   await using onDeno = await membersOn('deno', folder.path);
-  await using objects = await DurableObjects.start(join(folder.path, 'workerd'), 'application.js', { kib });
+  await using objects = await DurableObjects.start(join(folder.path, 'workerd'), { kib });
   const tenants = Array.from({ length: count }, (_, number) => number);
   for (const { all } of [onNode, onDeno])
     await Promise.all(
@@ -53,22 +52,21 @@ async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]>
   await objects.create(count);
   const rows = [];
   for (const kind of ['command', 'query'] as const) {
-    const rateOf = async ({ all }: Members): Promise<number> =>
-      sum(
-        await Promise.all(
-          all.map((member) => member.call('load', kind, count, Math.ceil(callers / all.length), 1_000 * seconds)),
-        ),
-      );
+    const rateOf = async ({ all }: Members): Promise<number> => {
+      const callersOfEach = Math.ceil(callers / all.length);
+      const loads = all.map((member) => member.call('load', kind, count, callersOfEach, 1_000 * seconds));
+      return (await Promise.all(loads)).reduce((total, rate) => total + rate);
+    };
     const runs: Record<'node' | 'deno' | 'workerd', number>[] = [];
     for (let round = -WARM_ROUNDS; round < flags.number('rounds'); round++) {
       const [node, deno] = [await rateOf(onNode), await rateOf(onDeno)];
       const workerd = await objects.load({ kind, from: 0, to: count, callers }, seconds);
       if (round >= 0) runs.push({ node, deno, workerd });
     }
-    const [node, deno, workerd] = [medianOf(runs, 'node'), medianOf(runs, 'deno'), medianOf(runs, 'workerd')];
+    const [node, deno, workerd] = [fieldOf(runs, 'node'), fieldOf(runs, 'deno'), fieldOf(runs, 'workerd')];
     const calls = { calls: kind === 'command' ? 'commands' : 'queries', tenants: `${cellText(count)} of ${kib} KiB` };
-    const ofNode = { 'per s': node, 'workerd per s': workerd, ratio: node / workerd };
-    rows.push({ ...calls, ...ofNode, 'Deno per s': deno, 'Deno / Node': deno / node });
+    const ofNode = { 'per s': spreadOf(node), 'workerd per s': spreadOf(workerd), ratio: ratioOf(node, workerd) };
+    rows.push({ ...calls, ...ofNode, 'Deno per s': spreadOf(deno), 'Deno / Node': ratioOf(deno, node) });
   }
   return rows;
 }

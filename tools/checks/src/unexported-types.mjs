@@ -39,6 +39,7 @@ const SHORTHANDS = [
   'KeyOf',
   'WithContext',
   'StateFunctions',
+  'BasicClient',
   'ScopedClient',
   'DetailOptions',
   'IndexName',

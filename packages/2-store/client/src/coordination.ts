@@ -1,7 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { vshardOfKey } from '@flotilla/routing';
-import type { KeyValueClient } from './client-api.js';
+import type { AdminCaller } from './admin/admin-caller.js';
 import type { ClientContext } from './cluster-view/cluster-view.js';
+import type { BasicCalls } from './core/basic-client.js';
 import type { Caller } from './data/call.js';
 import { KeptLeases } from './lease/kept-leases.js';
 import { LeaseCalls } from './lease/lease-calls.js';
@@ -12,7 +13,8 @@ import { KeyDeletions } from './watch/key-deletions.js';
 /** What calls of several requests share: ranges, updates, leases, locks, and lookups of keyspaces. */
 export interface Coordination extends ClientContext {
   readonly caller: Caller;
-  readonly client: KeyValueClient;
+  readonly admin: AdminCaller;
+  readonly client: BasicCalls;
   readonly calls: LeaseCalls;
   readonly long: LongCalls;
   readonly deletions: KeyDeletions;
@@ -22,8 +24,8 @@ export interface Coordination extends ClientContext {
 }
 
 export function coordinationOf(
-  client: KeyValueClient,
-  context: ClientContext & { readonly engine: RequestEngine },
+  client: BasicCalls,
+  context: ClientContext & { readonly engine: RequestEngine; readonly admin: AdminCaller },
   caller: Caller,
 ): Coordination {
   const { view, engine } = context;

@@ -1,15 +1,12 @@
 import { check, type FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { routedGroups } from '@flotilla/routing/internal';
-import { FlotillaAdmin } from './admin/flotilla-admin.js';
-import { clientClosed, CLUSTER_REPLACED } from './client-errors.js';
-import { type ClientOptions, clientSettings } from './client-options.js';
-import { ClusterView } from './cluster-view/cluster-view.js';
-import { reachCluster } from './cluster-view/reach-cluster.js';
-import { linkOptionsOf, NodeLinks } from './connection/node-links.js';
+import type { ClientOptions } from './client-options.js';
+import { BasicClient } from './core/basic-client.js';
 import type { CallGate } from './core/call-gate.js';
 import { ClientCore } from './core/client-core.js';
 import { type ClientParts, ClientServices } from './core/client-services.js';
+import { connectServices, disconnect } from './core/connect-services.js';
 import { inScope, type Keyspace, ScopedClient } from './core/scoped-client.js';
 import {
   type ClusterLayout,
@@ -30,7 +27,6 @@ import { instancesFrom } from './machine/instances.js';
 import type { Tenants, TenantTypes } from './machine/tenants-api.js';
 import { releasesOf } from './releases/cluster-releases.js';
 import type { Releases } from './releases/releases-api.js';
-import { RequestEngine } from './request/request-engine.js';
 
 /**
  * A client of the key-value store. It learns the groups and leaders from any node, routes each request, and retries
@@ -64,37 +60,7 @@ export class FlotillaClient extends ScopedClient {
    * Aborted. Rejects at once if all endpoints refuse permanently (WrongCluster, Unauthorized, IncompatibleVersion).
    */
   static async connect(options: ClientOptions): Promise<FlotillaClient> {
-    const settings = clientSettings(options);
-    const linkOptions = linkOptionsOf(options, settings);
-    const { runtime, endpoints } = linkOptions;
-    const links = new NodeLinks({
-      ...linkOptions,
-      endpointsOnly: settings.hasToken,
-      changed: (link) => {
-        view.schedule.linkChanged(link);
-        if (link.isOpen) engine.linkOpened(link);
-      },
-    });
-    const { attemptTimeoutMs } = settings;
-    const view = new ClusterView({ links, endpoints, runtime, attemptTimeoutMs, learned: () => engine.mapLearned() });
-    const engine = new RequestEngine({ view, runtime, settings });
-    const parts = { runtime, settings, links, view, engine, endpoints };
-    try {
-      await reachCluster(parts, options.signal);
-    } catch (error) {
-      await links.close(clientClosed('connecting', 'definite'));
-      throw error;
-    }
-    view.schedule.start();
-    const admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
-    const clientOf = (services: ClientServices): ScopedClient => new ScopedClient(new ClientCore(services, {}));
-    const services = new ClientServices({ ...parts, admin, clientOf });
-    links.onClusterReplaced = () => {
-      view.refresh();
-      // It may have lost any lease, and given any lock to another client.
-      services.coordination.kept.loseAll(CLUSTER_REPLACED);
-    };
-    return new FlotillaClient(services);
+    return new FlotillaClient(await connectServices(options));
   }
 
   /** The cluster that the client belongs to: 32 hexadecimal digits. */
@@ -195,15 +161,7 @@ export class FlotillaClient extends ScopedClient {
   /** Closes the client. Pending calls reject with `Shutdown`. The client of a member stays open until that stops. */
   override close(): Promise<void> {
     if (this.core.scope.gate !== undefined) return Promise.resolve();
-    return (this.#closing ??= this.#close());
-  }
-
-  async #close(): Promise<void> {
-    const { engine, links, view } = this.#parts;
-    await this.core.services.close();
-    view.close();
-    engine.close();
-    await links.close(clientClosed('sending', 'unknown'));
+    return (this.#closing ??= disconnect(this.core.services));
   }
 }
 
@@ -220,9 +178,9 @@ export function lendClient(own: FlotillaClient, gate: CallGate): LentClient {
   return { client, takeBack: () => client.core.services.close() };
 }
 
-const KEYSPACE_MEMBERS = Reflect.ownKeys(ScopedClient.prototype).filter(
-  (name) => name !== 'constructor' && name !== 'core',
-) as (keyof Keyspace)[];
+const KEYSPACE_MEMBERS = [BasicClient, ScopedClient]
+  .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
+  .filter((name) => name !== 'constructor' && name !== 'core') as (keyof Keyspace)[];
 
 /** A keyspace is a plain object, so programs may take it apart: `const { get, put } = client.keyspace('orders')`. */
 function withBoundMethods(view: Keyspace): Keyspace {

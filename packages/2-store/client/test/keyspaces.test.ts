@@ -1,5 +1,6 @@
 import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
 import { describe, expect, expectTypeOf, test } from 'vitest';
+import { BasicClient } from '../src/core/basic-client.js';
 import { ScopedClient } from '../src/core/scoped-client.js';
 import { groupWide } from '../src/data/destination.js';
 import { FlotillaClient, type Keyspace, type KeyValueClient, op } from '../src/index.js';
@@ -46,7 +47,7 @@ describe('a named keyspace', () => {
         releases: 0,
         machine: 0,
       };
-      const members = [FlotillaClient, ScopedClient]
+      const members = [FlotillaClient, ScopedClient, BasicClient]
         .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
         .filter((name) => name !== Symbol.toStringTag && !Object.hasOwn(ofCluster, name));
       expect(new Set(Reflect.ownKeys(orders))).toEqual(new Set(members));

@@ -110,7 +110,7 @@ export class IdempotentRequest {
   }
 
   #fieldsOf(reply: Reply): Omit<KeyRecord, 'request'> {
-    return { reply, grants: this.#digests.grants, cluster: this.#parts.keys.client.clusterId };
+    return { reply, grants: this.#digests.grants, cluster: this.#parts.keys.clusterId };
   }
 
   /** @throws {Refusal} if there is none, or it must not be repeated */
@@ -123,7 +123,7 @@ export class IdempotentRequest {
       throw new Refusal(403, 'PermissionDenied', message, 'unknown');
     }
     // A backup shows each group at another moment, so it may hold the reply and not the write.
-    if (cluster !== undefined && cluster !== this.#parts.keys.client.clusterId) {
+    if (cluster !== undefined && cluster !== this.#parts.keys.clusterId) {
       const message = 'the cluster was restored after the first request with this Idempotency-Key, which may be lost';
       throw new Refusal(409, 'SessionExpired', message, 'unknown');
     }

@@ -1,4 +1,4 @@
-import { coreOf, type FlotillaClient, inScope } from '@flotilla/client/internal';
+import { type BasicCalls, basicCallsIn, coreOf } from '@flotilla/client/internal';
 import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
 import { invalidArgument, isFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import type { CallOnce } from '@flotilla/kv/internal/endpoint';
@@ -8,7 +8,7 @@ import { IdempotencyKeys } from './idempotency-keys.js';
 import { KeyedRequest } from './keyed-request.js';
 
 /** Serves the commands of typed machines that clients send with an `idempotencyKey`. @param own The server's client */
-export function callsOnce(own: () => FlotillaClient | Promise<FlotillaClient>): CallOnce {
+export function callsOnce(own: () => BasicCalls | Promise<BasicCalls>): CallOnce {
   let keys: IdempotencyKeys | undefined;
   return async ({ idempotencyKey: key, headKey, call, release }, gate) => {
     const client = await own();
@@ -30,7 +30,7 @@ export function callsOnce(own: () => FlotillaClient | Promise<FlotillaClient>): 
       await request.read();
       const outcome = await request.inSession(async (claim) => {
         last = undefined;
-        const parts = callerPartsOf(inScope(client, { principal: { gate, claim } }));
+        const parts = callerPartsOf(basicCallsIn(client, { principal: { gate, claim } }));
         last = await new ClientCaller(parts, undefined, release).command(headKey, call, {});
         return throwIfRefused(last);
       });

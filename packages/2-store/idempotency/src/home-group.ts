@@ -1,15 +1,21 @@
-import type { FlotillaClient, KeySelector } from '@flotilla/client';
-import { type ClientCore, type ClusterView, rangeOf, requireNotDropped } from '@flotilla/client/internal';
+import {
+  type BasicCalls,
+  type ClientCore,
+  type ClusterView,
+  type KeySelector,
+  rangeOf,
+  requireNotDropped,
+} from '@flotilla/client/internal';
 import { DIRECTORY_KEYSPACE, groupOfKeyspace, vshardOfRange } from '@flotilla/protocol/internal';
 
 const DIRECTORY_GROUP = groupOfKeyspace(DIRECTORY_KEYSPACE) as number;
 
 /** Finds the home of a record: a group that its request needs anyway. */
 export class HomeGroups {
-  readonly #client: FlotillaClient;
+  readonly #client: BasicCalls;
   readonly #view: ClusterView;
 
-  constructor(client: FlotillaClient, view: ClusterView) {
+  constructor(client: BasicCalls, view: ClusterView) {
     this.#client = client;
     this.#view = view;
   }

@@ -1,4 +1,4 @@
-import { type Caller, coreOf, type FlotillaClient } from '@flotilla/client/internal';
+import { type BasicCalls, type Caller, coreOf } from '@flotilla/client/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { ClusterLevel } from './cluster-level.js';
@@ -11,20 +11,25 @@ import type { RecordAccess } from './stored-record.js';
 
 /** A server's way to the records of idempotency keys. */
 export class IdempotencyKeys implements RecordAccess {
-  readonly client: FlotillaClient;
+  readonly client: BasicCalls;
   readonly caller: Caller;
   readonly homes: HomeGroups;
   readonly level: ClusterLevel;
   readonly #copies: DirectoryCopies;
 
   /** @param client It has all rights */
-  constructor(client: FlotillaClient, runtime: Runtime) {
+  constructor(client: BasicCalls, runtime: Runtime) {
     const { caller, services } = coreOf(client);
     this.client = client;
     this.caller = caller;
     this.homes = new HomeGroups(client, services.parts.view);
     this.level = new ClusterLevel(client);
     this.#copies = new DirectoryCopies(this, this.level, runtime);
+  }
+
+  /** As `FlotillaClient.clusterId`. */
+  get clusterId(): string {
+    return coreOf(this.client).services.parts.view.clusterId ?? '';
   }
 
   /** @param owner Stands for the subject; undefined without a token */

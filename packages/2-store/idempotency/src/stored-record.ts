@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { type Caller, type FlotillaClient, keyDestination } from '@flotilla/client/internal';
+import { type BasicCalls, type Caller, keyDestination } from '@flotilla/client/internal';
 import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol';
 
 /** How long a key is remembered after its first use, in ms. */
@@ -39,14 +39,14 @@ export interface RecordName {
 
 /** The server's way to the records. */
 export interface RecordAccess {
-  readonly client: FlotillaClient;
+  readonly client: BasicCalls;
   /** That of the client, for commands that its methods cannot express. */
   readonly caller: Caller;
 }
 
 /** The place of one record in a reserved keyspace. */
 export class StoredRecord {
-  readonly #client: FlotillaClient;
+  readonly #client: BasicCalls;
   readonly #caller: Caller;
   readonly #keyspace: number;
   readonly #owner: string | undefined;

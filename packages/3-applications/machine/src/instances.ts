@@ -1,4 +1,4 @@
-import type { CallGate, FlotillaClient, Instances } from '@flotilla/client/internal';
+import type { BasicCalls, CallGate, Instances } from '@flotilla/client/internal';
 import { type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { MemberCaller } from './caller/member-caller.js';
@@ -12,7 +12,7 @@ import { level3Formats } from './legacy/caller-formats.js';
  */
 export function instancesOf<M extends AnyMachine>(
   machine: M,
-  client: FlotillaClient | ClientSource,
+  client: BasicCalls | ClientSource,
   localNode: () => number = () => 0,
   name: string = DEFAULT_MACHINE,
   gate?: CallGate,

@@ -42,7 +42,7 @@ export {
 export { restoredTimers } from './databases/restored-timers.js';
 export { deleteWork, writerOfWork } from './databases/stored-work.js';
 export type { DatabaseHandler, TenantQueue } from './databases/tenant-route.js';
-export type { Replayed, TenantWork } from './databases/tenant-work.js';
+export { type Replayed, TenantWork } from './databases/tenant-work.js';
 export type { StoredInstance } from './outbox/outbox-keeper.js';
 export { dueTimers } from './timers/timer-index.js';
 export type { EffectCall, Linked, MessageTo, TimerCall } from './typed-links.js';

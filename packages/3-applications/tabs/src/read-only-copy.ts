@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import type { FlotillaClient } from '@flotilla/client';
+import type { BasicCalls } from '@flotilla/client/internal';
 import type { AnyMachine } from '@flotilla/machine';
 import type { Runtime } from '@flotilla/runtime';
 import { whilePageRuns } from './page-lifecycle.js';
@@ -16,7 +16,7 @@ export function openReadOnlyCopy(
   machine: AnyMachine,
   runtime: Runtime,
   closed: AbortSignal,
-): Promise<FlotillaClient> {
+): Promise<BasicCalls> {
   const network = { channel: `flotilla/${toHex(runtime.randomBytes(16))}`, runtime };
   return new Promise((resolve, reject) => {
     whilePageRuns((running) => {

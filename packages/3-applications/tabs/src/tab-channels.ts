@@ -1,4 +1,4 @@
-import { FlotillaClient } from '@flotilla/client';
+import { type BasicCalls, connectBasicClient } from '@flotilla/client/internal';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { broadcastRendezvous, messagePortTransport, type PortRendezvous } from '@flotilla/transport-message-port';
@@ -42,20 +42,18 @@ export function tabTransport({ channel, runtime }: TabNetwork, closed: AbortSign
 }
 
 /** Connects a client, which lasts until `closed`. */
-export async function connectToReplicas(network: TabNetwork, closed: AbortSignal): Promise<FlotillaClient> {
+export async function connectToReplicas(network: TabNetwork, closed: AbortSignal): Promise<BasicCalls> {
   const failed = new AbortController();
   try {
-    const client = await FlotillaClient.connect({
+    const options = {
       endpoints: REPLICAS.map(addressOf),
       transports: [tabTransport(network, AbortSignal.any([closed, failed.signal]))],
       closeTransports: true,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       signal: closed,
       runtime: network.runtime,
-    });
-    if (closed.aborted) await client.close();
-    onAbort(closed, () => void client.close());
-    return client;
+    };
+    return await connectBasicClient(options, closed);
   } catch (error) {
     failed.abort();
     throw error;

@@ -1,4 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
+import type { BasicCalls } from '@flotilla/client/internal';
 import { type FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay, onAbort } from '@flotilla/runtime';
 import type { TabActivity } from './tab-activity.js';
@@ -20,14 +20,14 @@ export interface Service {
   /** Why commands are refused; undefined if they are not. */
   readonly failure?: FlotillaError;
   /** Rejects if not even reads are served. */
-  client(): FlotillaClient | Promise<FlotillaClient>;
+  client(): BasicCalls | Promise<BasicCalls>;
 }
 
 /** Options for `TabConnection`. */
 export interface TabConnectionOptions {
   readonly network: TabNetwork;
   readonly activity: TabActivity;
-  readonly openCopy: (closed: AbortSignal) => Promise<FlotillaClient>;
+  readonly openCopy: (closed: AbortSignal) => Promise<BasicCalls>;
   /** Its reason is the error of all later calls. */
   readonly closed: AbortSignal;
 }
@@ -36,7 +36,7 @@ export interface TabConnectionOptions {
 export class TabConnection {
   readonly #options: TabConnectionOptions;
   readonly #failedAtMs = new Map<number, number>();
-  #client: FlotillaClient | undefined;
+  #client: BasicCalls | undefined;
   #ended = new AbortController();
   #service: Service;
   #isReaching = false;
@@ -107,7 +107,7 @@ export class TabConnection {
 
   #refuse(failure: FlotillaError): void {
     this.#hasFailed = true;
-    let copy: Promise<FlotillaClient> | undefined;
+    let copy: Promise<BasicCalls> | undefined;
     this.#serve((ended) => ({
       ended,
       failure,

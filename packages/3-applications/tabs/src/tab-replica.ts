@@ -1,4 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
+import type { BasicCalls } from '@flotilla/client/internal';
 import { type ClusterNode, type ClusterNodeConfig, markSharedDisk } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { callsOnce } from '@flotilla/idempotency/internal';
@@ -43,7 +43,7 @@ export interface ReplicaOptions extends DatabaseUse {
   /** Without it, the machine's timers do not run. */
   readonly activity?: TabActivity;
   /** The page's client, with which the replica serves calls that have an idempotency key. */
-  readonly client?: () => FlotillaClient | Promise<FlotillaClient>;
+  readonly client?: () => BasicCalls | Promise<BasicCalls>;
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   type InstanceAddress,
   type StoredInstance,
   type TenantQueue,
-  type TenantWork,
+  TenantWork,
 } from '@flotilla/machine/internal';
 import { keysInTenants, REMOVAL, returned } from '@flotilla/machine-format/internal';
 import {
@@ -56,6 +56,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
   /** The handler of typed machines also runs the timers, effects and messages of tenants. */
   readonly #dispatcher: Pick<CallDispatcher, 'typed'>;
   readonly #accepted = Promise.withResolvers<void>();
+  #tenantWork: TenantWork | undefined;
 
   constructor(options: TenantOptions, replicas: Replicas, dispatcher: Pick<CallDispatcher, 'typed'>) {
     this.#options = options;
@@ -84,7 +85,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
 
   readonly #work = (): TenantWork => {
     if (this.#dispatcher.typed === undefined) throw notReady('this member is starting');
-    return this.#dispatcher.typed.tenantWork;
+    return (this.#tenantWork ??= new TenantWork(this.#dispatcher.typed.tenantWorkParts));
   };
 
   checkKey(key: string | undefined): void {

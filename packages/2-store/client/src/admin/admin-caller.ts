@@ -1,22 +1,25 @@
-import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import {
   check,
   checkOptions,
+  FlotillaError,
   incompatibleVersion,
+  isFlotillaError,
   isUnknownOperation,
+  type Outcome,
   record,
   TEXT,
   toFlotillaError,
 } from '@flotilla/errors/internal';
-import type { AdminRequest, MemberReport } from '@flotilla/protocol';
 import {
+  type AdminRequest,
+  adminRequestOf,
   type AnyOperation,
   checkShape,
   decodeJsonReply,
   encodeAdminRequest,
+  type MemberReport,
   type OperationName,
   operationOf,
-  adminRequestOf,
   type TypesOf,
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
@@ -49,6 +52,8 @@ export interface AdminParts {
   addresses(): readonly string[];
   readonly requestTimeoutMs: number;
   readonly attemptTimeoutMs: number;
+  /** The caller of the client that owns the links, if there is one. */
+  readonly caller?: AdminCaller;
 }
 
 type ArgsOf<Name extends OperationName> = {
@@ -76,7 +81,7 @@ interface Call {
 
 /** Calls admin operations. Its checks, timeouts and retries follow from their rows in the table `AdminOperations`. */
 export class AdminCaller {
-  readonly #parts: AdminParts;
+  readonly parts: AdminParts;
   readonly #calls = new Set<Call>();
   /** The last known leader of group 0. */
   #leaderAddress: string | undefined;
@@ -84,7 +89,7 @@ export class AdminCaller {
   #listed: readonly string[] = [];
 
   constructor(parts: AdminParts) {
-    this.#parts = parts;
+    this.parts = parts;
   }
 
   /** Why the oldest pending call is retried; undefined if none is. */
@@ -107,7 +112,7 @@ export class AdminCaller {
   ): ResultOf<Name> {
     const call = this.#newCall(op, args, options);
     check('endpoint', endpoint, TEXT);
-    const link = this.#parts.links.at(endpoint);
+    const link = this.parts.links.at(endpoint);
     link.forgetFailure();
     return this.#withDeadline(call, (signal) => exchange(link, call, signal)) as ResultOf<Name>;
   }
@@ -127,13 +132,13 @@ export class AdminCaller {
     const request = adminRequestOf(op, { ...pick(args, row.args), ...pick(given, row.options) });
     const isRead = row.dryRunAction !== undefined && given['dryRun'] === true;
     const operation: AnyOperation = isRead ? { ...row, action: row.dryRunAction, effect: 'read' } : row;
-    const { signal, timeoutMs = row.isSlow && !isRead ? SLOW_TIMEOUT_MS : this.#parts.requestTimeoutMs } = options;
+    const { signal, timeoutMs = row.isSlow && !isRead ? SLOW_TIMEOUT_MS : this.parts.requestTimeoutMs } = options;
     return { operation, request, timeoutMs, signal };
   }
 
   /** Tries one node after another until one answers. After an unknown outcome it goes on only if that is safe. */
   #sendToAny(call: Call, except?: string): Promise<unknown> {
-    const { runtime, requestTimeoutMs } = this.#parts;
+    const { runtime, requestTimeoutMs } = this.parts;
     const { action, effect, removes } = call.operation;
     const deadline = runtime.now() + call.timeoutMs;
     let acceptedBy = runtime.now() + requestTimeoutMs;
@@ -178,7 +183,7 @@ export class AdminCaller {
    * @throws `failure`, the error of that request, if the node stays or no other node can tell
    */
   async #untilRemoved(node: number, failure: FlotillaError, asked: string, signal: AbortSignal): Promise<void> {
-    const { runtime } = this.#parts;
+    const { runtime } = this.parts;
     const drainingBy = runtime.now() + DRAIN_START_MS;
     for (;;) {
       await delay(runtime, POLL_MS, signal);
@@ -197,7 +202,7 @@ export class AdminCaller {
     const expired = (): FlotillaError => callTimedOut(action, ms, outcome(), call.reason);
     this.#calls.add(call);
     try {
-      return await withDeadline(this.#parts.runtime, { ms, signal, expired }, work);
+      return await withDeadline(this.parts.runtime, { ms, signal, expired }, work);
     } catch (error) {
       if (signal?.aborted === true && !isFlotillaError(error)) throw callAborted(action, error, outcome());
       const failure = isUnknownOperation(error) ? serverTooOld(call, error) : toFlotillaError(error);
@@ -209,14 +214,14 @@ export class AdminCaller {
 
   /** The nodes to try, in order: the last known leader, open links, then all other addresses. */
   *#nodes(except: string | undefined): Generator<NodeLink> {
-    const { links, endpoints } = this.#parts;
+    const { links, endpoints } = this.parts;
     const tried = new Set([except]);
     for (;;) {
       const addresses = [
         this.#leaderAddress,
         ...links.open().map((link) => link.address),
         ...endpoints,
-        ...this.#parts.addresses(),
+        ...this.parts.addresses(),
         ...this.#listed,
       ];
       const next = addresses.find((address) => address !== undefined && !tried.has(address) && links.reaches(address));

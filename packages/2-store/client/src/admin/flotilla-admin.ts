@@ -1,8 +1,9 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
+  FlotillaError,
   incompatibleVersion,
   invalidArgument,
   invalidConfig,
+  isFlotillaError,
   keepFromProxies,
   LIST,
   notReady,
@@ -72,7 +73,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   /** For a client's `admin`; use `open` otherwise. */
   constructor(parts: AdminParts) {
     this.#parts = parts;
-    this.#caller = new AdminCaller(parts);
+    this.#caller = parts.caller ?? new AdminCaller(parts);
   }
 
   /** @internal */
@@ -268,6 +269,15 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+const admins = new WeakMap<AdminCaller, FlotillaAdmin>();
+
+/** The admin client around a client's caller. All scopes of that client get the same one. */
+export function adminOf(caller: AdminCaller): FlotillaAdmin {
+  const admin = admins.get(caller) ?? new FlotillaAdmin({ ...caller.parts, caller });
+  admins.set(caller, admin);
+  return admin;
 }
 
 /** Explains the timeout of a status request. */

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { Exactness } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { NodeAnswer } from '../admin/admin-api.js';
-import { coreOf } from '../core/scoped-client.js';
+import { coreOf } from '../core/basic-client.js';
 import type { ClusterLayout, GroupExportParts, GroupPage } from '../data/group-export.js';
 import type { FlotillaClient } from '../flotilla-client.js';
 

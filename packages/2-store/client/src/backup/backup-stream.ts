@@ -1,7 +1,7 @@
 import { oneOf } from '@flotilla/errors/internal';
 import type { BackupSummary } from '@flotilla/protocol/internal';
 import { callAborted } from '../client-errors.js';
-import { coreOf } from '../core/scoped-client.js';
+import { coreOf } from '../core/basic-client.js';
 import { CALL_RULES } from '../data/arguments.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { FlotillaClient } from '../flotilla-client.js';

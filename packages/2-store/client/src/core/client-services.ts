@@ -1,30 +1,30 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type KeyRange, spansMachines } from '@flotilla/protocol/internal';
-import type { FlotillaAdmin } from '../admin/flotilla-admin.js';
-import type { KeyValueClient } from '../client-api.js';
+import type { AdminCaller } from '../admin/admin-caller.js';
 import { clientClosed, clientOverloaded } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { type Coordination, coordinationOf } from '../coordination.js';
 import { Caller } from '../data/call.js';
 import type { Principal } from '../data/principal.js';
-import { Updates } from '../data/update.js';
 import { NamedCalls } from '../keyspace/named-calls.js';
-import { LockQueue } from '../lock/lock-queue.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import { KeyWatch } from '../watch/key-watch.js';
 import type { WatchOptions } from '../watch/watch-api.js';
+import type { BasicCalls } from './basic-client.js';
 
 /** A server holds watches for many visitors, so each may buffer less than a program's own. */
 const VISITOR_WATCH_BUFFER = { watchEventsMax: 1_024, watchBytesMax: 262_144 };
+
+type Service<T> = new (coordination: Coordination) => T;
 
 /** The way to a cluster. All scopes of a client share it. */
 export interface ClientParts extends ClientContext {
   readonly links: NodeLinks;
   readonly engine: RequestEngine;
-  readonly admin: FlotillaAdmin;
+  readonly admin: AdminCaller;
   /** Makes the client on which locks, updates and the directory of keyspaces are built. */
-  clientOf(services: ClientServices): KeyValueClient;
+  clientOf(services: ClientServices): BasicCalls;
 }
 
 /**
@@ -38,8 +38,7 @@ export class ClientServices {
   readonly #watches = new Set<KeyWatch>();
   #named: NamedCalls | undefined;
   #coordination: Coordination | undefined;
-  #locks: LockQueue | undefined;
-  #updates: Updates | undefined;
+  #shared: Map<Service<unknown>, unknown> | undefined;
   #isClosed = false;
 
   constructor(parts: ClientParts, principal?: Principal, named?: NamedCalls) {
@@ -62,12 +61,11 @@ export class ClientServices {
     return (this.#named ??= new NamedCalls(this.coordination));
   }
 
-  get locks(): LockQueue {
-    return (this.#locks ??= new LockQueue(this.coordination));
-  }
-
-  get updates(): Updates {
-    return (this.#updates ??= new Updates(this.coordination));
+  /** The principal's one instance of a class. The caller names the class, so a bundle has only those that it uses. */
+  shared<T>(service: Service<T>): T {
+    this.#shared ??= new Map();
+    if (!this.#shared.has(service)) this.#shared.set(service, new service(this.coordination));
+    return this.#shared.get(service) as T;
   }
 
   /** Why a watch is being retried; undefined if none is. */

@@ -1,7 +1,11 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { badArgument, keepFromProxies, toFlotillaError } from '@flotilla/errors/internal';
+import {
+  badArgument,
+  FlotillaError,
+  isFlotillaError,
+  keepFromProxies,
+  toFlotillaError,
+} from '@flotilla/errors/internal';
 import { BoundedCache, onAbort } from '@flotilla/runtime/internal';
-import { callerOf } from '../admin/flotilla-admin.js';
 import { withOutcome } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
 import type { ScopedCall, ScopedOptions } from '../core/scope.js';
@@ -69,7 +73,7 @@ export class NamedCalls implements Keyspaces {
   async isolate(name: string, options?: CallOptions & { readonly force?: boolean }): Promise<number> {
     const entry = await this.entry(name, false);
     if (entry === undefined) throw badArgument('name', 'be that of a keyspace that exists', name);
-    return (await callerOf(this.#parts.client.admin).call('isolateKeyspace', { keyspace: entry.id }, options)).group;
+    return (await this.#parts.admin.call('isolateKeyspace', { keyspace: entry.id }, options)).group;
   }
 
   /** What a name stands for now. @throws {FlotillaError} InvalidArgument */

@@ -1,5 +1,6 @@
 import { badArgument, WHOLE } from '@flotilla/errors/internal';
-import { coreOf, type Keyspace } from '../core/scoped-client.js';
+import { coreOf } from '../core/basic-client.js';
+import type { Keyspace } from '../core/scoped-client.js';
 import { guardOf } from '../data/write-guard.js';
 import type { Lock } from './lock.js';
 import { LockGuard } from './lock-guard.js';

@@ -1,14 +1,14 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Coordination } from '../coordination.js';
-import { coreOf, type Keyspace } from '../core/scoped-client.js';
+import { coreOf, type BasicCalls } from '../core/basic-client.js';
 import type { Caller } from '../data/call.js';
 import type { OrderSettings } from './call-order.js';
 
 /** What the calls to machines use of a client. */
 export interface CallerParts {
   /** Reads and watches the keys of instances. */
-  readonly client: Keyspace;
+  readonly client: BasicCalls;
   /** For the reads of listings. */
   readonly reads: Coordination;
   /** Sends calls and queries. */
@@ -30,7 +30,7 @@ export interface CallerParts {
 }
 
 /** The one place where machines take a client apart. */
-export function callerPartsOf(client: Keyspace): CallerParts {
+export function callerPartsOf(client: BasicCalls): CallerParts {
   const { caller, services } = coreOf(client);
   const { runtime, settings, view } = services.parts;
   return {

@@ -3,7 +3,7 @@ import { copyInSteps, inSlices, isEqual } from '@flotilla/machine-format/interna
 import { microtask, onAbort, type Runtime, turn } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
-import type { Keyspace } from '../core/scoped-client.js';
+import type { BasicCalls } from '../core/basic-client.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { pause } from '../request/long-calls.js';
 import { limitWaitMs } from '../request/retry-rules.js';
@@ -27,7 +27,7 @@ interface Feed {
 
 /** The followers of instances in one process. Those of one key share a watch, and each state is decoded once. */
 export class Followers {
-  readonly #client: Keyspace;
+  readonly #client: BasicCalls;
   readonly #runtime: Runtime;
   readonly #readerOf: (headKey: string) => StateReader;
   readonly #feeds = new Map<string, Feed>();
@@ -36,7 +36,7 @@ export class Followers {
   /** The last copy in turn that was started. */
   #copying: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Keyspace, runtime: Runtime, readerOf: (headKey: string) => StateReader) {
+  constructor(client: BasicCalls, runtime: Runtime, readerOf: (headKey: string) => StateReader) {
     this.#client = client;
     this.#runtime = runtime;
     this.#readerOf = readerOf;

@@ -10,7 +10,7 @@ import {
   type ShapedState,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { Keyspace } from '../core/scoped-client.js';
+import type { BasicCalls } from '../core/basic-client.js';
 import type { KeyValuePair } from '../data/key-value-pair.js';
 import type { CallOptions, RangeOptions } from '../data/requests.js';
 import type { RangeResult } from '../data/results.js';
@@ -41,7 +41,7 @@ export function readOptionsOf(
 }
 
 export async function fetchPairs(
-  client: Keyspace,
+  client: BasicCalls,
   range: StateReader['range'],
   given: InstanceOptions,
 ): Promise<Pairs> {

@@ -15,7 +15,7 @@ import {
 import { type Call, headKeyOf, IDEMPOTENCY_KEY_PATTERN, MACHINE_NAME, textOfBytes } from '@flotilla/protocol/internal';
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import type { CallGate } from '../core/call-gate.js';
-import type { Keyspace } from '../core/scoped-client.js';
+import type { BasicCalls } from '../core/basic-client.js';
 import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type { OwnIndex } from './built-index.js';
@@ -57,7 +57,7 @@ export interface MachineCaller extends QueryCaller {
 }
 
 /** Gives the client for a call, at once if it is connected. */
-export type ClientSource = (options: InstanceOptions) => Keyspace | Promise<Keyspace>;
+export type ClientSource = (options: InstanceOptions) => BasicCalls | Promise<BasicCalls>;
 
 interface InstancesParts {
   readonly machine: string;
@@ -254,7 +254,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
   let known: Connected | undefined;
   let waiting = 0;
   let earlier: Promise<unknown> | undefined;
-  const partsFor = (client: Keyspace): Connected => {
+  const partsFor = (client: BasicCalls): Connected => {
     if (known?.parts.client === client) return known;
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);

@@ -29,7 +29,7 @@ import {
   TRACE_SUFFIX,
   WORK_SUFFIX,
 } from '@flotilla/machine-format/internal';
-import type { Keyspace } from '../core/scoped-client.js';
+import type { BasicCalls } from '../core/basic-client.js';
 import { callerPartsOf } from './caller-parts.js';
 import { fetchPairs, headAmong, readOptionsOf, type StateReader } from './instance-reader.js';
 import type { InstanceOptions, InstanceReport } from './instances-api.js';
@@ -43,7 +43,7 @@ const MACHINES_END = '_machine/|';
 
 /** The instances of all machines. */
 export async function* listInstances(
-  client: Keyspace,
+  client: BasicCalls,
   options: InstanceOptions,
 ): AsyncGenerator<InstanceName, void, undefined> {
   const parts = callerPartsOf(client);
@@ -73,7 +73,7 @@ function afterFolder(folder: string, key: string): string {
 }
 
 export async function showInstance(
-  client: Keyspace,
+  client: BasicCalls,
   reader: StateReader,
   options: InstanceOptions,
 ): Promise<InstanceReport<object> | undefined> {
@@ -103,7 +103,7 @@ export async function showInstance(
 }
 
 async function headOfTenant(
-  client: Keyspace,
+  client: BasicCalls,
   key: string,
   record: Uint8Array,
   options: InstanceOptions,
@@ -117,7 +117,7 @@ async function headOfTenant(
   };
 }
 
-async function outboxOf(client: Keyspace, headKey: string, options: InstanceOptions): Promise<OutboxItem[]> {
+async function outboxOf(client: BasicCalls, headKey: string, options: InstanceOptions): Promise<OutboxItem[]> {
   try {
     const prefix = keyWithSuffix(headKey, OUTBOX_PREFIX);
     const { kvs } = await client.range({ prefix }, { ...readOptionsOf(options), limit: SHOWN_MAX });

@@ -25,7 +25,7 @@ import {
   publicItemOf,
   RECEIPT_PREFIX,
 } from '@flotilla/machine-format/internal';
-import type { Keyspace } from '../core/scoped-client.js';
+import type { BasicCalls } from '../core/basic-client.js';
 import type { Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
@@ -37,7 +37,7 @@ export const WORK_STATES = ['waiting', 'parked', 'failed', 'handled'] as const;
 
 /** The work of one machine, or of all. */
 export async function* listWork(
-  client: Keyspace,
+  client: BasicCalls,
   machine: string | undefined,
   options: ListWorkOptions,
 ): AsyncGenerator<WorkItem, void> {
@@ -48,7 +48,7 @@ export async function* listWork(
 }
 
 /** It reads one key of each machine, and skips the others. */
-async function* namedMachines(client: Keyspace, options: InstanceOptions): AsyncGenerator<string, void> {
+async function* namedMachines(client: BasicCalls, options: InstanceOptions): AsyncGenerator<string, void> {
   const root = RESERVED_PREFIX.machine;
   for (let key: string | Uint8Array = root; ;) {
     const page = await client.range({ key, end: `${root}{` }, { ...readOptionsOf(options), limit: 1, keysOnly: true });
@@ -62,7 +62,7 @@ async function* namedMachines(client: Keyspace, options: InstanceOptions): Async
 }
 
 export async function* workOfMachine(
-  client: Keyspace,
+  client: BasicCalls,
   machine: string,
   { state, prefix, name, ...options }: ListWorkOptions,
 ): AsyncGenerator<WorkItem, void> {
@@ -73,7 +73,7 @@ export async function* workOfMachine(
 }
 
 async function* workInMailboxes(
-  client: Keyspace,
+  client: BasicCalls,
   heads: string,
   options: InstanceOptions,
 ): AsyncGenerator<WorkItem, void> {
@@ -90,7 +90,7 @@ async function* workInMailboxes(
 }
 
 async function* handledWork(
-  client: Keyspace,
+  client: BasicCalls,
   prefix: string,
   options: InstanceOptions,
 ): AsyncGenerator<WorkItem, void> {

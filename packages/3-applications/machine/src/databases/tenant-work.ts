@@ -1,6 +1,6 @@
 // The second pass over the commands of a tenant. `BatchRunner` gets what their SQL has recorded, in place of typed
 // commands. So quotas, receivers, attempts and receipts follow the same rules as for instances.
-import { ByteReader, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
 import { internalError, isFlotillaError } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';
@@ -60,6 +60,14 @@ export interface RanRequest {
   readonly calls: readonly Call[];
 }
 
+/** What a member's `MachineHandler` provides. Only a member with databases makes a `TenantWork` of it. */
+export interface TenantWorkParts {
+  readonly proposing: ProposerParts;
+  readonly machines: MachinesByName;
+  /** From `randomFirstId`. */
+  readonly firstId: number;
+}
+
 const NOTHING_WAITS: ReadonlyMap<string, boolean> = new Map();
 const ID_BYTES = 16;
 /** A full quota must not keep an operator from restoring a tenant with a few timers. */
@@ -76,7 +84,7 @@ export class TenantWork {
   #lastId: number;
   readonly #newItemId = (): string => toHex(this.#parts.runtime.randomBytes(ID_BYTES));
 
-  constructor(parts: ProposerParts, machines: MachinesByName) {
+  constructor({ proposing: parts, machines, firstId }: TenantWorkParts) {
     this.#parts = parts;
     this.#machines = machines;
     this.#runner = new BatchRunner({
@@ -90,8 +98,7 @@ export class TenantWork {
         parametersOf: (...command) => parts.machines.parametersOf(...command),
       },
     });
-    const random = new ByteReader(parts.runtime.randomBytes(8));
-    this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32() + FIRST_HEAD.id;
+    this.#lastId = firstId + FIRST_HEAD.id;
   }
 
   /** Adds a run of a tenant's function to the metrics of machines. */

@@ -56,8 +56,7 @@ export class EntryProposals {
   constructor(parts: ProposalParts) {
     this.#parts = parts;
     this.#pipelines = new Pipelines(parts.committed);
-    const random = new ByteReader(parts.runtime.randomBytes(8));
-    this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32();
+    this.#lastId = randomFirstId(parts.runtime);
   }
 
   /** Makes the change of a caller. Call it in the turn of the instance. */
@@ -215,4 +214,10 @@ function netGrowthOf({ removesInstance, growth }: PendingChanges): number {
 
 export function operationOf({ key }: InstanceAddress, entry: ChangeEntry, growth: number): CallOperation {
   return { kind: 'call', key, body: encodeEntry(entry), effect: growth > 0 ? 'grows' : 'frees' };
+}
+
+/** 52 random bits, from which a member counts the ids of its changes. */
+export function randomFirstId(runtime: Runtime): number {
+  const random = new ByteReader(runtime.randomBytes(8));
+  return (random.u32() >>> 12) * 2 ** 32 + random.u32();
 }

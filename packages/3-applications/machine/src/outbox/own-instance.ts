@@ -1,4 +1,4 @@
-import type { FlotillaClient, InstanceOptions, OpenTelemetry } from '@flotilla/client';
+import type { BasicCalls, InstanceOptions, OpenTelemetry } from '@flotilla/client/internal';
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
 import { aborted, type ErrorCode, isFlotillaError, overloaded } from '@flotilla/errors/internal';
 import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
@@ -29,7 +29,7 @@ export interface OwnInstanceParts {
   readonly runtime: Runtime;
   readonly level: OutboxLevel;
   /** The member's client of its own cluster. */
-  readonly client: (options: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>;
+  readonly client: (options: InstanceOptions) => BasicCalls | Promise<BasicCalls>;
   readonly openTelemetry: OpenTelemetry | undefined;
 }
 

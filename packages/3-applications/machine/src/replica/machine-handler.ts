@@ -7,7 +7,7 @@ import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machi
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantRoute } from '../databases/tenant-route.js';
-import { TenantWork } from '../databases/tenant-work.js';
+import type { TenantWorkParts } from '../databases/tenant-work.js';
 import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
 import { IndexVersions } from '../indexes/index-versions.js';
@@ -26,6 +26,7 @@ import {
 } from '../instance/instance-address.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import { applyEntry } from '../instance/stored-instance.js';
+import { randomFirstId } from '../leader/entry-proposals.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer, type ProposerParts } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -93,7 +94,7 @@ export class MachineHandler {
   readonly members: MemberCode;
   readonly machines: MachineTable;
   readonly proposer: Proposer;
-  readonly tenantWork: TenantWork;
+  readonly tenantWorkParts: TenantWorkParts;
   readonly timers: TimerKeeper;
   readonly followed: FollowedQueries;
   readonly outbox: Outbox;
@@ -152,7 +153,7 @@ export class MachineHandler {
       hasRoomForFailedTimer: (...command) => this.outbox.keeper.hasRoomForFailedTimer(...command),
     };
     this.proposer = new Proposer(proposing);
-    this.tenantWork = new TenantWork(proposing, machines);
+    this.tenantWorkParts = { proposing, machines, firstId: randomFirstId(runtime) };
     const failedTimers = new FailedTimerLog(node, [...machines.keys()], printsFailures);
     this.timers = new TimerKeeper({
       ...parts,

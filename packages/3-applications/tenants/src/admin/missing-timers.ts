@@ -1,5 +1,5 @@
 // Timers are not in a tenant's file. After a `copyFrom` that brings none, its rows may wait for timers in vain.
-import type { Keyspace } from '@flotilla/client';
+import type { BasicCalls } from '@flotilla/client/internal';
 import { decodeHead, WORK_SUFFIX } from '@flotilla/machine-format/internal';
 import type { Release } from '../deploys/release.js';
 import { tenantName } from '../format/tenant-errors.js';
@@ -19,7 +19,7 @@ export function setsTimers({ functions }: Release): boolean {
  * @param cause Comes before "no timers"
  */
 export async function timerWarning(
-  client: Keyspace,
+  client: BasicCalls,
   key: string,
   needsTimers: boolean,
   cause: string = 'a SQLite file has',

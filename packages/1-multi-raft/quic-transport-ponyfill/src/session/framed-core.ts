@@ -47,7 +47,7 @@ export class FramedCore implements SessionCore {
     this.native = native;
     this.#options = options;
     this.#streams = new FramedStreams(native, options.hello.side, options.limits.granted, {
-      heard: () => this.#heard(),
+      heard: () => this.#keepAlive?.heard(),
       send: (frame) => this.#control?.send(frame),
       forget: (id) => this.#control?.forget(id),
       violated: (error) => this.#violated(error),
@@ -100,7 +100,7 @@ export class FramedCore implements SessionCore {
 
   async receiveDatagram(): Promise<Uint8Array | undefined> {
     const bytes = await this.native.receiveDatagram();
-    this.#heard();
+    this.#keepAlive?.heard();
     return this.#ending === undefined ? bytes : undefined;
   }
 
@@ -111,10 +111,6 @@ export class FramedCore implements SessionCore {
   close(info: CloseInfo): void {
     if (this.#ending !== undefined) return;
     this.#shutDown('application', info, { type: 'closed', info });
-  }
-
-  #heard(): void {
-    this.#keepAlive?.heard();
   }
 
   async #hello(): Promise<Uint8Array | undefined> {
@@ -177,7 +173,7 @@ export class FramedCore implements SessionCore {
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) this.#handle(frame);
       const bytes = await stream.read();
       if (bytes === undefined) return; // the connection's end says why
-      this.#heard();
+      this.#keepAlive?.heard();
       frames.add(bytes);
     }
   }

@@ -133,7 +133,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     { group, folder, removedAt }: Pick<TenantReplica, 'group' | 'folder' | 'removedAt'>,
     { directory, largeChanges, doubted }: Received,
   ): TenantFiles {
-    this.#closeReplica();
+    this.#replica?.close();
     const files = new TenantFiles(this.#host.disk, folder, doubted);
     const large = new LargeChanges(this.#host.disk, folder, largeChanges);
     this.#replica = new TenantReplica({
@@ -173,7 +173,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
       return results.concat(this.#keys.apply(commands.slice(first)));
     } catch (error) {
       // A file may have half of a change.
-      this.#closeReplica();
+      this.#replica?.close();
       throw error;
     }
   }
@@ -264,10 +264,6 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   async close(): Promise<void> {
-    this.#closeReplica();
-  }
-
-  #closeReplica(): void {
     this.#replica?.close();
   }
 

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { FlotillaClient } from '@flotilla/client';
 import { writeBackup, type WriteBackupOptions, type WrittenBackup } from '@flotilla/client/internal/backup';
 import { type BackupContent, inspectBackup } from '@flotilla/kv/internal/backup';
@@ -104,7 +105,7 @@ async function keysIn({ admin }: FlotillaClient): Promise<number> {
       keys.set(store.group, Math.max(store.keys, keys.get(store.group) ?? 0));
     }
   }
-  return [...keys.values()].reduce((sum, count) => sum + count, 0);
+  return sum(keys.values());
 }
 
 function inspectCommand(): Command {

@@ -1,6 +1,6 @@
+import { sum } from '@flotilla/bytes/internal';
 import { resolve } from 'node:path';
 import { isEmptyAccess } from '@flotilla/cluster/internal';
-import { sum } from '@flotilla/kv/internal/backup';
 import { type ChosenPoint, localQuota, restoreBackup, type Restored } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client/internal';
 import { latestReport, reportsOf } from '@flotilla/node/internal/health';
 
@@ -16,10 +17,7 @@ export function movesLeft(answers: readonly NodeAnswer[], homes: readonly number
   const voters = groupsOf(answers).flatMap((summary) => (summary.group === 0 ? [] : summary.voters));
   const share = Math.floor(voters.length / homes.length);
   const missing = homes.map((home) => Math.max(0, share - voters.filter((voter) => voter === home).length));
-  return Math.max(
-    movesOf(answers).length,
-    missing.reduce((sum, count) => sum + count, 0),
-  );
+  return Math.max(movesOf(answers).length, sum(missing));
 }
 
 const STEPS_LEFT = { splitting: 4, starting: 3, copying: 2, leaving: 1 } as const;

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { FlotillaClient, GroupSummary, MoveReport, NodeAnswer, NodeReport, StoreReport } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import {
@@ -179,10 +180,6 @@ function commitsOf({ answers }: TopSample): Map<number, number> {
 
 function commitOf(replicas: GroupSummary['replicas']): number {
   return highest(replicas.map(({ commitIndex }) => commitIndex));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 function highest(values: readonly number[]): number {

@@ -1,5 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { type BackupHead, type BackupMark, BackupWriter, sum } from '@flotilla/protocol/internal';
+export { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/protocol/internal';
 export { type BackupPart, type BackupParts, backupParts, readBackup } from './backup/backup-reader.js';
 export { type BackupContent, inspectBackup } from './backup/inspect-backup.js';
 export { RestoreFilter } from './backup/restore-filter.js';

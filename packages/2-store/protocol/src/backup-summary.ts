@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { BackupHead, Exactness, TenantBlock } from './backup-format.js';
 import { partsOfQualifiedKey } from './qualified-keys.js';
 
@@ -79,8 +80,4 @@ export class TenantTally {
     this.tenants.count++;
     this.tenants.bytes += block.size;
   }
-}
-
-export function sum<T>(items: readonly T[], of: (item: T) => number): number {
-  return items.reduce((total, item) => total + of(item), 0);
 }

@@ -34,7 +34,7 @@ export {
   PREAMBLE_BYTES,
   preambleChecksum,
 } from './backup-format.js';
-export { type BackupGroup, type BackupSummary, sum, summaryOf } from './backup-summary.js';
+export { type BackupGroup, type BackupSummary, summaryOf } from './backup-summary.js';
 export { type BackupMark, BackupWriter, emptyAccess } from './backup-writer.js';
 export {
   ANY_VERSION,

@@ -4,6 +4,7 @@ export * from './codec.js';
 export { prefixedLength, VARINT_BYTES_MAX, varintLength, SHARED_BYTES } from './byte-writer.js';
 export { addressParts, isLocalScheme } from './address-parts.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
+export { sum } from './sum.js';
 export { fromHex, utf8Decode } from './text.js';
 export { inThisRealm } from './this-realm.js';
 export { withoutZeroRuns } from './zero-runs.js';

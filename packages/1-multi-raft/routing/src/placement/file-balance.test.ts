@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeMemory, PlannedMove, ReplicaPlanInput } from '../index.js';
@@ -20,7 +21,6 @@ interface Setup {
   readonly movingMax?: number;
 }
 
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 const byGroup = (values: readonly number[]): Map<number, number> => new Map(values.map((value, at) => [at + 1, value]));
 
 /** A cluster that has just grown: all groups are on the first three nodes. */

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { PieceMove } from './load-exchange.js';
 import { least, type PlacementRule } from './placement-rule.js';
 
@@ -155,8 +156,4 @@ export class FileBalance {
   #sumOn(node: number, bytes: ReadonlyMap<number, number>): number {
     return sum([...this.#rule.groupsOf(node)].map((group) => bytes.get(group) ?? 0));
   }
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

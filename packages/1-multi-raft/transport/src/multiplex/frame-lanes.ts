@@ -1,4 +1,4 @@
-import type { ByteWriter } from '@flotilla/bytes';
+import { type ByteWriter, sum } from '@flotilla/bytes/internal';
 import type { FramePriority } from '../transport.js';
 import { FrameLane } from './frame-lane.js';
 import type { LaneHost } from './lane-host.js';
@@ -40,8 +40,7 @@ export class FrameLanes implements Lane {
 
   /** Frames and bytes in all queues. */
   get queued(): { readonly frames: number; readonly bytes: number } {
-    const sum = (of: 'frames' | 'bytes'): number => this.#all.reduce((total, lane) => total + lane[of], 0);
-    return { frames: sum('frames'), bytes: sum('bytes') };
+    return { frames: sum(this.#all, ({ frames }) => frames), bytes: sum(this.#all, ({ bytes }) => bytes) };
   }
 
   isQueued(priority: FramePriority | undefined): boolean {

@@ -1,10 +1,10 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { AccessState } from '@flotilla/cluster/internal';
 import {
   type BackupGroup,
   type BackupHead,
   type BackupSummary,
   type StoredPair,
-  sum,
   summaryOf,
   TenantTally,
 } from '@flotilla/protocol/internal';

@@ -1,4 +1,5 @@
 // Sums up what the members report of their releases, for the status and for the HTTP API.
+import { sum } from '@flotilla/bytes/internal';
 import type { TenantsReport } from './call-handler.js';
 
 type ReportedRelease = NonNullable<TenantsReport['release']>;
@@ -22,7 +23,7 @@ export function releaseTotals(all: readonly MemberTenantsReport[]): ReleaseTotal
   );
   return Array.from(alike.values(), (members) => {
     const { state, migrations, id, name, standing } = members[0] as ReportedRelease;
-    const sum = (field: 'calls' | 'failures'): number => members.reduce((total, each) => total + (each[field] ?? 0), 0);
+    const total = (field: 'calls' | 'failures'): number => sum(members, (each) => each[field] ?? 0);
     return {
       nodes: members.map(({ node }) => node),
       state,
@@ -30,7 +31,7 @@ export function releaseTotals(all: readonly MemberTenantsReport[]): ReleaseTotal
       ...(id !== undefined && { id }),
       ...(name !== undefined && { name }),
       ...(standing !== undefined && { standing }),
-      ...(members.some(({ calls }) => calls !== undefined) && { calls: sum('calls'), failures: sum('failures') }),
+      ...(members.some(({ calls }) => calls !== undefined) && { calls: total('calls'), failures: total('failures') }),
     };
   });
 }

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { NodeReport } from '@flotilla/client';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { type Problem, problem } from './problem.js';
@@ -39,7 +40,7 @@ function overdueProblem(
   machine: string,
   found: readonly (MachinesReport['overdue'][number] & { node: number })[],
 ): Problem {
-  const count = found.reduce((sum, { timers }) => sum + timers, 0);
+  const count = sum(found, ({ timers }) => timers);
   const seconds = Math.round(Math.max(...found.map(({ lateMs }) => lateMs)) / 1_000);
   const reason = found.find((each) => each.reason !== null)?.reason;
   const late = seconds > 0 ? `, up to ${seconds} s late` : '';
@@ -52,15 +53,26 @@ function overdueProblem(
 function indexProblems(found: readonly IndexFinding[]): Problem[] {
   const building = found.filter(({ vshardsLeft }) => vshardsLeft > 0);
   if (building[0] === undefined) return [];
-  const sum = (field: 'instances' | 'instancesLeft'): number => found.reduce((total, each) => total + each[field], 0);
-  const percent = Math.min(99, Math.floor(100 * (1 - sum('instancesLeft') / Math.max(1, sum('instances')))));
+  const left = sum(found, (each) => each.instancesLeft);
+  const percent = Math.min(
+    99,
+    Math.floor(
+      100 *
+        (1 -
+          left /
+            Math.max(
+              1,
+              sum(found, (each) => each.instances),
+            )),
+    ),
+  );
   const message = `the index "${building[0].index}" of the machine "${building[0].machine}" is ${percent} % built`;
   const obstacle = building.find((each) => each.obstacle !== null)?.obstacle;
   const nodes = building.map(({ node }) => node);
   return [
     obstacle
       ? problem('index_stuck', `${message}: ${obstacle}`, { nodes })
-      : problem('index_building', `${message}; about ${sum('instancesLeft')} instances are left`, { nodes }),
+      : problem('index_building', `${message}; about ${left} instances are left`, { nodes }),
   ];
 }
 
@@ -74,7 +86,7 @@ function findingsIn({ parked = 0, ...reported }: Reported, node: number): Outbox
 
 function outboxProblem(found: readonly OutboxFinding[]): Problem {
   const { machine, state, reason } = found[0] as OutboxFinding;
-  const count = found.reduce((sum, { items }) => sum + items, 0);
+  const count = sum(found, ({ items }) => items);
   const [one, many] = KINDS[state];
   const items = `${count} ${state} ${count === 1 ? one : many}`;
   const nodes = found.map(({ node }) => node);

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { NodeReport } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
 import {
@@ -37,15 +38,14 @@ export function databaseTotals(reports: readonly NodeReport[]): Readonly<Record<
 }
 
 function totalsOf(all: readonly MemberTenantsReport[]): TenantTotals {
-  const sum = (field: 'count' | 'bytes' | 'unmigrated'): number => all.reduce((total, each) => total + each[field], 0);
   // Several members may have tried the same tenant, and each names only its first ones.
   const named = new Set(all.flatMap(({ failed }) => failed.map(({ key }) => key)));
   const unnamed = all.reduce((total, { failed, failedCount }) => total + failedCount - failed.length, 0);
   const rollout = rolloutTotals(all);
   return {
-    count: sum('count'),
-    bytes: sum('bytes'),
-    unmigrated: sum('unmigrated'),
+    count: sum(all, (each) => each.count),
+    bytes: sum(all, (each) => each.bytes),
+    unmigrated: sum(all, (each) => each.unmigrated),
     failed: named.size + unnamed,
     releases: releaseTotals(all),
     ...(rollout && { rollout }),

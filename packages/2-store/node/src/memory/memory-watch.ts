@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { KvGroups } from '@flotilla/kv';
 import { dataLimitBytes } from '@flotilla/kv/internal/endpoint';
 import type { ProcessMemory, Runtime, Timer } from '@flotilla/runtime/internal';
@@ -109,7 +110,7 @@ export class MemoryWatch implements Disposable {
   #sizes(): { dataBytes: number; largestBytes: number } {
     const sizes = [...this.#quota.stores.values()].map(({ heapBytes, valueBytes }) => heapBytes + valueBytes);
     const use = this.#quota.uses.find(({ quota }) => quota === 'memory');
-    return { dataBytes: use?.used ?? sizes.reduce((sum, size) => sum + size, 0), largestBytes: Math.max(0, ...sizes) };
+    return { dataBytes: use?.used ?? sum(sizes), largestBytes: Math.max(0, ...sizes) };
   }
 
   #isCollectionDue(usedBytes: number, garbageBytes: number): boolean {

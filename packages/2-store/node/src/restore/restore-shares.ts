@@ -1,5 +1,6 @@
+import { sum } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { type PairCount, restoredMemory, sum } from '@flotilla/kv/internal/backup';
+import { type PairCount, restoredMemory } from '@flotilla/kv/internal/backup';
 import { votersAtRest } from '@flotilla/routing/internal';
 import { byteSize } from '../log/byte-size.js';
 

@@ -1,5 +1,6 @@
 // The effects and messages of instances and tenants that wait in a backup. A restored cluster runs them when it starts.
-import { type BackupParts, sum } from '@flotilla/kv/internal/backup';
+import { sum } from '@flotilla/bytes/internal';
+import type { BackupParts } from '@flotilla/kv/internal/backup';
 import { RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
 import { AWAITED_PREFIX, decodeOutboxItem, MAILBOX, OUTBOX_PREFIX } from '@flotilla/machine-format/internal';
 import { EFFECT_PREFIX } from '@flotilla/machine/internal';

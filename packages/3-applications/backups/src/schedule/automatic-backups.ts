@@ -2,7 +2,7 @@ import { type FlotillaClient, linkedAbort, pause } from '@flotilla/client/intern
 import { hasLevel, statusesOf } from '@flotilla/client/internal/backup';
 import { isFlotillaError, notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { FeatureLevel, type PointAnswer } from '@flotilla/protocol/internal';
-import type { Runtime } from '@flotilla/runtime';
+import { backoffMs, type Runtime } from '@flotilla/runtime/internal';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { listPoints } from '../reader/list-points.js';
 import { type BackupRecord, type BackupState, HeldRecord, lockForWriting, readState } from './backup-record.js';
@@ -15,7 +15,7 @@ import { WatchedStore } from './watched-store.js';
 /** How long one step may take, such as finding the moment or reading pages (ms). */
 const STEP_TIMEOUT_MS = 60_000;
 /** The pause of a member after a failure doubles from the first figure to the second, or to `everyMs` (ms). */
-const RETRY_MS = { first: 5_000, max: 5 * 60_000 };
+const RETRIES = { firstMs: 5_000, maxMs: 5 * 60_000 };
 /** Each member reads the record at this interval, or at `everyMs` (ms). */
 const WATCH_MS = 30_000;
 /** A new cluster reaches its level within this time. Only a longer wait is a failure (ms). */
@@ -124,8 +124,7 @@ export class AutomaticBackups {
         log('warn', 'backup.failed', { error });
         this.#requests.answerAll(this.#failureOf(error));
       }
-      const backoffMs = RETRY_MS.first * 2 ** Math.max(0, this.#failuresInRow - 1);
-      await this.#rest(Math.min(backoffMs, RETRY_MS.max, this.#settings.everyMs), signal);
+      await this.#rest(Math.min(backoffMs(RETRIES, this.#failuresInRow), this.#settings.everyMs), signal);
     }
   }
 

@@ -10,6 +10,7 @@ import {
 } from '@flotilla/client/internal/backup';
 import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
+import { backoffMs } from '@flotilla/runtime/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';
 import type { ListedTenant } from '../format/listed-tenant.js';
@@ -23,7 +24,7 @@ const GROUPS_AT_ONCE = 3;
  * Members keep old keys and pages for a moment. So a slow run gives its moment up, and goes on with a new one. Each
  * further moment may last twice as long, so that the run ends even if it must compare very much (ms).
  */
-const MOMENT_MS = { first: 5 * 60_000, max: 60 * 60_000 };
+const MOMENT_LIMITS = { firstMs: 5 * 60_000, maxMs: 60 * 60_000 };
 const PASSES_MAX = 8;
 
 export interface PointContext extends BackupContext {
@@ -54,7 +55,7 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
     // Only now is it certain that the moment has no later write.
     const time = context.timeMs();
     const end = linkedAbort(context.signal);
-    const limitMs = Math.min(MOMENT_MS.first * 2 ** (passes - 1), MOMENT_MS.max);
+    const limitMs = backoffMs(MOMENT_LIMITS, passes);
     const tooSlow = timedOut('copying one moment of the cluster', limitMs);
     const timer = context.runtime.setTimer(limitMs, () => end.abort(tooSlow));
     const source = new MomentSource({ ...context, signal: end.signal }, answers, coordinators, moment);

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { Peers } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
 import { onAbort, type Runtime } from '@flotilla/runtime';
@@ -110,7 +111,7 @@ export class EffectSlots {
     // A page that is a member runs no effects.
     const members = peers.all().filter(({ id, voter }) => voter && knowsDetails(peers, id));
     const counts = await Promise.all(members.map(({ id }) => takenBy(id).catch(() => 0)));
-    return counts.reduce((sum, count) => sum + count, 0);
+    return sum(counts);
   }
 
   #answer(member: number, use: SlotUse): SlotUse {

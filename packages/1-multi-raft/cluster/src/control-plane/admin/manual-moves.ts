@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, notReady, reasonOf, shutdown, toFlotillaError } from '@flotilla/errors/internal';
 import { groupOfVshard, METADATA_GROUP, type RoutingTable, type Split, VSHARD_COUNT } from '@flotilla/routing';
@@ -203,7 +204,7 @@ export class ManualMoves {
   async #shareOf(vshard: number, group: number, owned: number, loads: readonly NodeLoad[]): Promise<number> {
     const sizes = await this.#options.sizes.of(group, loads);
     if (sizes === undefined) return 1 / owned;
-    const total = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    const total = sum(sizes);
     return (sizes[vshard] ?? 0) / Math.max(1, total);
   }
 

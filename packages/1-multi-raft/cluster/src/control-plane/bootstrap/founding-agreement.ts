@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import { delay, type Runtime } from '@flotilla/runtime';
+import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import { CLUSTER_ID_BYTES } from '@flotilla/wire/internal';
 import { joinRejected } from '../metadata/cluster-errors.js';
 import { decideFounding, type FoundingDecision } from './founding-decision.js';
@@ -55,7 +55,7 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
   let joinsAtMs = Infinity;
   const needsAllUntilMs = runtime.now() + ALL_SEEDS_TIMEOUT_MS;
   let mayClaim = false;
-  for (let factor = 1; ; factor *= 2) {
+  for (let round = 1; ; round++) {
     const decision: Decision = await decide(options, runtime.now() < needsAllUntilMs, mayClaim);
     if (decision.kind === 'found') return decision;
     if (decision.kind === 'join') {
@@ -68,7 +68,7 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
     lastReason = decision.reason;
     mayClaim = decision.withdrew === true && decision.onlyLacksAnswers;
     const firstMs = decision.isSmallest ? SMALLEST_RETRY_MS : OTHERS_RETRY_MS;
-    const pauseMs = Math.min(firstMs * factor, RETRY_MAX_MS);
+    const pauseMs = backoffMs({ firstMs, maxMs: RETRY_MAX_MS }, round);
     await delay(runtime, decision.withdrew === true ? pauseMs * (1 + runtime.random()) : pauseMs, signal);
   }
 }

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
 import { isHeavy, type LoadThresholds, nodesInState, planLoadExchange } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
@@ -140,7 +141,7 @@ export class LeaderBalancer {
   #withFixedLeaders(groups: readonly LedGroup[], eligible: ReadonlySet<number>): LedGroup[] {
     const { runtime, thresholds } = this.#options;
     const nowMs = runtime.now();
-    const total = [...this.#loads.values()].reduce((sum, load) => sum + load, 0);
+    const total = sum(this.#loads.values());
     const isWeighed = this.#weighedAmong !== undefined && total > thresholds.loadMin;
     const isPlacedByLoad = (group: number): boolean =>
       (this.#cooldownUntilMs.get(group) ?? 0) > nowMs ||

@@ -1,4 +1,4 @@
-import { flag, list, nothing, struct, varint } from '@flotilla/bytes/internal';
+import { flag, list, nothing, struct, sum, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { KeyspaceTraffic } from './keyspace-traffic.js';
@@ -116,7 +116,7 @@ export class KeyspaceSurvey {
 
 /** Joins light keyspaces with their neighbours. A heavy one has a share to itself. */
 function sharesOf(weights: ReadonlyMap<number, number>, factor: number): KeyspaceShare[] {
-  const lightest = [...weights.values()].reduce((sum, weight) => sum + weight, 0) / SHARES_WANTED;
+  const lightest = sum(weights.values()) / SHARES_WANTED;
   const shares: { keyspace: number; weight: number }[] = [];
   for (const [keyspace, weight] of [...weights].sort(([a], [b]) => a - b)) {
     const last = shares.at(-1);

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { NodeLoad } from './node-load.js';
 
 /** The requests per second of a group. */
@@ -36,7 +37,7 @@ export class LoadRates {
       const readsSince = [...reads].map(([node, total]) => since(before.reads.get(node) ?? total, total));
       this.#smooth(group, {
         writes: since(before.writes, writes) / seconds,
-        reads: readsSince.reduce((sum, count) => sum + count, 0) / seconds,
+        reads: sum(readsSince) / seconds,
       });
     }
   }

@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { isShortOfMemory, METADATA_GROUP, newcomers, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
@@ -155,7 +156,7 @@ export class Rebalancer {
     const held = new Map(groups.map(({ group, bytes }) => [group, bytes + (disk?.groupBytes.get(group) ?? 0)]));
     const sizeOf = (group: number): number => (isWhole(group) ? held.get(group) : undefined) ?? Infinity;
     const sizes = free.map(({ group }) => (group === METADATA_GROUP ? 0 : sizeOf(group)));
-    return labels.length > 0 || sizes.reduce((sum, bytes) => sum + bytes, 0) > NEGLIGIBLE_BYTES;
+    return labels.length > 0 || sum(sizes) > NEGLIGIBLE_BYTES;
   }
 
   /** Asks for a sweep if this node is running out of memory: the next regular one may come too late. */

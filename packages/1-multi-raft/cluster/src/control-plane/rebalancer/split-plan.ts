@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import {
   childrenOf,
   hasSpareHome,
@@ -115,7 +116,7 @@ async function keyspacesBySize(
 ): Promise<PlannedSplit | undefined> {
   if (keyspaces === undefined || splitBytes === 0 || bytes <= splitBytes) return undefined;
   const shares = presentShares(state.routing, group, await keyspaces.sizes(group, loads, RELIEF_MIN * splitBytes));
-  const rest = shares.length === 0 || owned.length === 0 ? 0 : sum(owned, (await sizesOf(group, bytes)) ?? []);
+  const rest = shares.length === 0 || owned.length === 0 ? 0 : weightOfAll(owned, (await sizesOf(group, bytes)) ?? []);
   const cut = evenCut(shares, rest);
   if (cut === undefined || cut.relief < RELIEF_MIN * splitBytes) return undefined;
   return { group, vshards: [], keyspaces: cut.keyspaces, reason: 'size' };
@@ -131,7 +132,7 @@ async function keyspacesByLoad(
   const total = [...rates.values()].reduce((all, each) => all + rateOf(each), 0);
   if (keyspaces === undefined || !isHot(findings, rateOf(rates.get(group)), total)) return undefined;
   const shares = presentShares(state.routing, group, await keyspaces.rates(group, loads));
-  const rest = sum(owned, requests);
+  const rest = weightOfAll(owned, requests);
   const [cut, rate] = [evenCut(shares, rest), rest + weightOf(shares)];
   if (cut === undefined || rate <= splitRequestsPerSecond || cut.relief < RELIEF_MIN * rate) return undefined;
   return hasOtherLeader(findings, group) ? { group, vshards: [], keyspaces: cut.keyspaces, reason: 'load' } : undefined;
@@ -155,7 +156,9 @@ async function splitBySize(
   const sizes = await sizesOf(group, bytes);
   const vshards = leaving(owned, sizes ?? [], splitBytes);
   const helps =
-    sizes === undefined ? !lastSplitMovedNothing(findings, group) : sum(vshards, sizes) >= RELIEF_MIN * splitBytes;
+    sizes === undefined
+      ? !lastSplitMovedNothing(findings, group)
+      : weightOfAll(vshards, sizes) >= RELIEF_MIN * splitBytes;
   return helps ? { group, vshards, reason: 'size' } : undefined;
 }
 
@@ -168,10 +171,10 @@ function lastSplitMovedNothing({ state: { routing }, loads, splitBytes }: SplitF
 
 function splitByLoad(findings: SplitFindings, group: number, owned: readonly number[]): PlannedSplit | undefined {
   const { requests, splitRequestsPerSecond } = findings;
-  const rate = sum(owned, requests);
-  if (!isHot(findings, rate, sum([...requests.keys()], requests))) return undefined;
+  const rate = weightOfAll(owned, requests);
+  if (!isHot(findings, rate, weightOfAll([...requests.keys()], requests))) return undefined;
   const vshards = leaving(owned, requests, splitRequestsPerSecond);
-  const helps = sum(vshards, requests) >= RELIEF_MIN * rate && hasOtherLeader(findings, group);
+  const helps = weightOfAll(vshards, requests) >= RELIEF_MIN * rate && hasOtherLeader(findings, group);
   return helps ? { group, vshards, reason: 'load' } : undefined;
 }
 
@@ -188,11 +191,11 @@ function hasOtherLeader({ state, loads, leaderPreference = [] }: SplitFindings, 
  */
 function leaving(owned: readonly number[], weights: readonly number[], threshold: number): number[] {
   const heaviest = Math.max(...owned.map((vshard) => weights[vshard] ?? 0));
-  if (heaviest <= Math.min(threshold, sum(owned, weights) / 2)) return leavingHalf(owned, weights);
+  if (heaviest <= Math.min(threshold, weightOfAll(owned, weights) / 2)) return leavingHalf(owned, weights);
   const alone = owned.find((vshard) => weights[vshard] === heaviest);
   return owned.filter((vshard) => vshard !== alone);
 }
 
-function sum(vshards: readonly number[], weights: readonly number[]): number {
-  return vshards.reduce((total, vshard) => total + (weights[vshard] ?? 0), 0);
+function weightOfAll(vshards: readonly number[], weights: readonly number[]): number {
+  return sum(vshards, (vshard) => weights[vshard] ?? 0);
 }

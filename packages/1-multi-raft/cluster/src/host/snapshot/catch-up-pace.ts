@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Group } from '../group/group.js';
 import { type Allowance, UNLIMITED, WriteBudget } from '../group/write-budget.js';
@@ -216,8 +217,4 @@ function strictest(one: Allowance, other: Allowance): Allowance {
     reserveBytes: Math.min(one.reserveBytes, other.reserveBytes),
     writeBytesMax: Math.min(one.writeBytesMax, other.writeBytesMax),
   };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

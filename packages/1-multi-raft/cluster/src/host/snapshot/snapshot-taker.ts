@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { Semaphore } from '../async/task-queues.js';
@@ -130,7 +131,7 @@ export class SnapshotTaker {
     let allowed = this.#allowances.get(last);
     if (allowed === undefined) {
       const { policy, nodeEntriesMax: entries, nodeBytesMax: bytes } = this.#context.options;
-      const allBytes = allSizes().reduce((sum, size) => sum + size, 0);
+      const allBytes = sum(allSizes());
       allowed = logAllowance(policy.logPercent ?? 0, stateBytes, allBytes, { entries, bytes });
       this.#allowances.set(last, allowed);
     }

@@ -1,4 +1,5 @@
 // A database that a snapshot replaces may have been the better copy after all, so it is kept for the operator.
+import { sum } from '@flotilla/bytes/internal';
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -56,8 +57,4 @@ async function sizeOf(path: string): Promise<number> {
 
 async function freeBytesIn(folder: string): Promise<number> {
   return (await diskSpaceOf(folder))?.freeBytes ?? Infinity;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
 }

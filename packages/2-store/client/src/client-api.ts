@@ -52,3 +52,6 @@ export interface KeyValueClient extends AsyncDisposable {
   /** Closes the client. Pending calls reject with `Shutdown`. */
   close(): Promise<void>;
 }
+
+/** The calls on which locks, updates and the directory of keyspaces are built. */
+export type KeyAccess = Omit<KeyValueClient, 'admin' | 'compact' | 'close' | keyof AsyncDisposable>;

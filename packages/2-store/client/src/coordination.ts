@@ -1,8 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { vshardOfKey } from '@flotilla/routing';
 import type { AdminCaller } from './admin/admin-caller.js';
+import type { KeyAccess } from './client-api.js';
 import type { ClientContext } from './cluster-view/cluster-view.js';
-import type { BasicCalls } from './core/basic-client.js';
 import type { Caller } from './data/call.js';
 import { KeptLeases } from './lease/kept-leases.js';
 import { LeaseCalls } from './lease/lease-calls.js';
@@ -14,7 +14,7 @@ import { KeyDeletions } from './watch/key-deletions.js';
 export interface Coordination extends ClientContext {
   readonly caller: Caller;
   readonly admin: AdminCaller;
-  readonly client: BasicCalls;
+  readonly client: KeyAccess;
   readonly calls: LeaseCalls;
   readonly long: LongCalls;
   readonly deletions: KeyDeletions;
@@ -24,7 +24,7 @@ export interface Coordination extends ClientContext {
 }
 
 export function coordinationOf(
-  client: BasicCalls,
+  client: KeyAccess,
   context: ClientContext & { readonly engine: RequestEngine; readonly admin: AdminCaller },
   caller: Caller,
 ): Coordination {

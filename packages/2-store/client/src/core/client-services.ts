@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type KeyRange, spansMachines } from '@flotilla/protocol/internal';
 import type { AdminCaller } from '../admin/admin-caller.js';
+import type { KeyAccess } from '../client-api.js';
 import { clientClosed, clientOverloaded } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { NodeLinks } from '../connection/node-links.js';
@@ -11,7 +12,6 @@ import { NamedCalls } from '../keyspace/named-calls.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import { KeyWatch } from '../watch/key-watch.js';
 import type { WatchOptions } from '../watch/watch-api.js';
-import type { BasicCalls } from './basic-client.js';
 
 /** A server holds watches for many visitors, so each may buffer less than a program's own. */
 const VISITOR_WATCH_BUFFER = { watchEventsMax: 1_024, watchBytesMax: 262_144 };
@@ -24,7 +24,7 @@ export interface ClientParts extends ClientContext {
   readonly engine: RequestEngine;
   readonly admin: AdminCaller;
   /** Makes the client on which locks, updates and the directory of keyspaces are built. */
-  clientOf(services: ClientServices): BasicCalls;
+  clientOf(services: ClientServices): KeyAccess;
 }
 
 /**

@@ -10,9 +10,9 @@ import {
   RESERVED_PREFIX,
   reservedKindOf,
 } from '@flotilla/protocol/internal';
+import type { KeyAccess } from '../client-api.js';
 import { withOutcome } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
-import type { BasicCalls } from '../core/basic-client.js';
 import { groupAnswer, type GroupAnswer, readGet } from '../data/answers.js';
 import { groupWide } from '../data/destination.js';
 import { rangeOf } from '../data/key-selector.js';
@@ -221,6 +221,6 @@ function groupOf(id: number): number {
 }
 
 /** Only the keyspace's own group is asked. It refuses the read of any key with KeyspaceDropped. */
-export async function requireNotDropped(client: BasicCalls, keyspace: number): Promise<void> {
+export async function requireNotDropped(client: KeyAccess, keyspace: number): Promise<void> {
   await client.get(Uint8Array.of(0), { keyspace, keysOnly: true });
 }

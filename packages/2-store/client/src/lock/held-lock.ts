@@ -1,6 +1,6 @@
 import { keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/protocol';
-import type { BasicCalls } from '../core/basic-client.js';
+import type { KeyAccess } from '../client-api.js';
 import type { BytesLike } from '../data/arguments.js';
 import { type HeldLease, KEY_GONE, leaseLost } from '../lease/held-lease.js';
 import type { Leadership } from './lock-api.js';
@@ -64,10 +64,10 @@ export class HeldLock implements Lock {
 
 /** The leadership that this client won in an election. */
 export class HeldLeadership extends HeldLock implements Leadership {
-  readonly #client: BasicCalls;
+  readonly #client: KeyAccess;
   readonly #entry: QueueEntry;
 
-  constructor(entry: QueueEntry, client: BasicCalls) {
+  constructor(entry: QueueEntry, client: KeyAccess) {
     super(entry);
     this.#entry = entry;
     this.#client = client;

@@ -1,9 +1,9 @@
 import { equals } from '@flotilla/bytes';
 import { checkOptionNames, checkOptions, FLAG, isFlotillaError, type Rules } from '@flotilla/errors/internal';
 import { lockNameOf, lockNamesPrefix } from '@flotilla/protocol/internal';
+import type { KeyAccess } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
-import type { BasicCalls } from '../core/basic-client.js';
 import { type BytesLike, bytesOf, KEY_CALL_RULES, losslessText } from '../data/arguments.js';
 import type { Bytes, KeyValuePair } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
@@ -61,7 +61,7 @@ function isSame(left: KeyValuePair | undefined, right: KeyValuePair | undefined)
 
 /** Reads a queue as of one revision, in order of arrival. */
 export async function readContenders(
-  client: BasicCalls,
+  client: KeyAccess,
   name: BytesLike,
   options: ContendersOptions,
 ): Promise<Contender[]> {
@@ -82,7 +82,7 @@ export async function readContenders(
 
 /** Yields the name of each lock or election that has a holder, once. */
 export async function* readLockNames(
-  client: BasicCalls,
+  client: KeyAccess,
   options: LockNamesOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   checkOptionNames(options, [...Object.keys(CONTENDERS_RULES), 'prefix']);

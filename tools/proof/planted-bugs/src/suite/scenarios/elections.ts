@@ -32,6 +32,17 @@ export const ELECTION_SCENARIOS: Scenarios = {
     },
   },
 
+  // Thesis, section 3.10: clients keep writing during a transfer, which lasts because its target is cut off.
+  'transfer-under-writes': {
+    faultsMs: 6_000,
+    workload: { clients: 3, pauseMs: 20, keys: 3 },
+    async play(run) {
+      const { leader, follower } = await run.roles(2_000);
+      run.transfer(leader, follower);
+      await run.cutOffFor(500, follower);
+    },
+  },
+
   // etcd/raft: a follower is told to campaign and increases its term, but its vote requests are lost. Once its answers
   // arrive, the leader must step down; otherwise the follower would never follow again.
   'lost-campaign': {

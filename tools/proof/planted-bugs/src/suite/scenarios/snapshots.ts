@@ -25,6 +25,22 @@ export const SNAPSHOT_SCENARIOS: Scenarios = {
     },
   },
 
+  // Watches begin on the leader, and stay there when it hands its leadership over. It then misses so many entries that
+  // it needs a snapshot, but returns before it ends its watches. They must go on without a gap.
+  'snapshot-under-a-watch': {
+    faultsMs: 15_000,
+    config: { compaction: { entries: 2 } },
+    workload: { clients: 3, pauseMs: 10, keys: 4 },
+    async play(run) {
+      for (let round = 0; round < 4; round++) {
+        const { leader, follower } = await run.roles(2_000);
+        run.transfer(leader, follower);
+        await run.leader([follower]);
+        await run.cutOffFor(800, leader);
+      }
+    },
+  },
+
   // A snapshot takes long to write. Meanwhile its data is overwritten and compacted. The snapshot must still be the
   // state at its index; the node restarts from it.
   'compaction-under-a-snapshot': {

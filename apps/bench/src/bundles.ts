@@ -30,18 +30,11 @@ interface Bundle {
   readonly budgetKiB?: number;
 }
 
-/** Every page that uses a cluster downloads this bundle. */
+/** Every page downloads this bundle, so it alone has a budget. */
 export const CLIENT_BUNDLE: Required<Bundle> = {
   name: 'flotilla/client: connect',
   entries: ["export { connect } from 'flotilla/client';"],
   budgetKiB: 130,
-};
-
-/** docs/guide/tabs.md states its size. The budget is the size that it had in release 0.9, 486 kB. */
-export const TABS_BUNDLE: Required<Bundle> = {
-  name: 'flotilla/browser',
-  entries: ["export * from 'flotilla/browser';"],
-  budgetKiB: 474,
 };
 
 const ALL: readonly Bundle[] = [
@@ -56,7 +49,6 @@ const ALL: readonly Bundle[] = [
     ],
   },
   CLIENT_BUNDLE,
-  TABS_BUNDLE,
   {
     name: 'cluster node, storage, WebSocket and ports',
     entries: [

@@ -1,5 +1,5 @@
-import { sum } from '@flotilla/bytes/internal';
 import { resolve } from 'node:path';
+import { sum } from '@flotilla/bytes/internal';
 import { isEmptyAccess } from '@flotilla/cluster/internal';
 import { type ChosenPoint, localQuota, restoreBackup, type Restored } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';

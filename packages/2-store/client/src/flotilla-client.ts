@@ -1,4 +1,4 @@
-import { check, type FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { check, type FlotillaError } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { routedGroups } from '@flotilla/routing/internal';
 import type { ClientOptions } from './client-options.js';
@@ -39,8 +39,9 @@ export class FlotillaClient extends ScopedClient {
   #exportWaitsFor: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
 
-  static {
-    keepFromProxies(this, 'FlotillaClient');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'FlotillaClient';
   }
 
   private constructor(services: ClientServices, gate?: CallGate) {
@@ -178,14 +179,16 @@ export function lendClient(own: FlotillaClient, gate: CallGate): LentClient {
   return { client, takeBack: () => client.core.services.close() };
 }
 
-const KEYSPACE_MEMBERS = [BasicClient, ScopedClient]
-  .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
-  .filter((name) => name !== 'constructor' && name !== 'core') as (keyof Keyspace)[];
+/** Filled on first use: a bundler keeps both classes if they are read when this module loads. */
+let keyspaceMembers: readonly (keyof Keyspace)[] | undefined;
 
 /** A keyspace is a plain object, so programs may take it apart: `const { get, put } = client.keyspace('orders')`. */
 function withBoundMethods(view: Keyspace): Keyspace {
   const bound: Partial<Record<keyof Keyspace, unknown>> = {};
-  for (const name of KEYSPACE_MEMBERS) {
+  keyspaceMembers ??= [BasicClient, ScopedClient]
+    .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
+    .filter((name) => name !== 'constructor' && name !== 'core') as (keyof Keyspace)[];
+  for (const name of keyspaceMembers) {
     const member = view[name];
     bound[name] = typeof member === 'function' ? member.bind(view) : member;
   }

@@ -46,10 +46,11 @@ describe('a named keyspace', () => {
         keyspaces: 0,
         releases: 0,
         machine: 0,
+        [Symbol.toStringTag]: 0,
       };
       const members = [FlotillaClient, ScopedClient, BasicClient]
         .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
-        .filter((name) => name !== Symbol.toStringTag && !Object.hasOwn(ofCluster, name));
+        .filter((name) => !Object.hasOwn(ofCluster, name));
       expect(new Set(Reflect.ownKeys(orders))).toEqual(new Set(members));
       expectTypeOf<FlotillaClient>().toExtend<Keyspace>();
       expectTypeOf<Keyspace>().toExtend<KeyValueClient>();

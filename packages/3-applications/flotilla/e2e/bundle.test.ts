@@ -1,6 +1,8 @@
 import { globSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import { freePort, temporaryFolder } from '@flotilla/fleet';
+import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import { built, COMMAND, outputOf } from './built-package.js';
 
@@ -126,4 +128,21 @@ test("the package is required, and signs tokens, with the condition and the few 
   `;
   const output = await outputOf(process.execPath, ['--conditions=browser', '--eval', code], fileURLToPath(built('..')));
   expect(output).toBe('browser-index.cjs function\nES256\n');
+});
+
+/** The size that flotilla/browser had in release 0.9, in kB after gzip. */
+const BROWSER_BUDGET_KB = 486;
+
+// A bundle of the sources would be too small: the chunks of the package keep each statement that may have an effect.
+test("a page's bundle of flotilla/browser is within its budget, and within 2 % of the sizes in the guide", async () => {
+  const stdin = { contents: "export * from './browser.js'", resolveDir: fileURLToPath(built('.')) };
+  const options = { bundle: true, minify: true, format: 'esm', write: false, logLevel: 'error' } as const;
+  const bundle = Buffer.concat((await build({ ...options, stdin })).outputFiles.map(({ contents }) => contents));
+  const sizesKb = [bundle, gzipSync(bundle, { level: 9 })].map(({ length }) => Math.round(length / 1_000));
+  expect(sizesKb[1]).toBeLessThanOrEqual(BROWSER_BUDGET_KB);
+
+  const guide = readFileSync(new URL('../../../../docs/guide/tabs.md', import.meta.url), 'utf8');
+  const statedKb = Array.from(guide.matchAll(/([\d,]+) kB/g), ([, size = '']) => Number(size.replaceAll(',', '')));
+  expect(statedKb).toHaveLength(2);
+  for (const [at, size] of sizesKb.entries()) expect(Math.abs(Number(statedKb[at]) / size - 1)).toBeLessThan(0.02);
 });

@@ -10,15 +10,7 @@ import {
   type TenantTypes,
 } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
-import {
-  badArgument,
-  checkOptionNames,
-  invalidArgument,
-  isBytes,
-  keepFromProxies,
-  notReady,
-  timedOut,
-} from '@flotilla/errors/internal';
+import { badArgument, checkOptionNames, invalidArgument, isBytes, notReady, timedOut } from '@flotilla/errors/internal';
 import type { AnyMachine, Instance, InstanceOptions, Instances, Machines, StateOf } from '@flotilla/machine';
 import { checkStandIns, instancesOf, isDatabase } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE, headKeyOf } from '@flotilla/protocol/internal';
@@ -61,8 +53,9 @@ export class LocalCluster<
   /** By machine. One for all calls, which keeps them in order. */
   readonly #instancesByName = new Map<string, unknown>();
 
-  static {
-    keepFromProxies(this, 'LocalCluster');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'LocalCluster';
   }
 
   private constructor(options: LocalClusterOptions<M>, code: LocalCode | undefined) {

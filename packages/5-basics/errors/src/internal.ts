@@ -30,6 +30,5 @@ export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { ENCODED_ERROR_BYTES_MAX, withOutcome, reasonOf, toFlotillaError } from './wire-form.js';
 export { checkSize } from './size-limit.js';
 export { shareAmongCopies } from './shared-class.js';
-export { keepFromProxies } from './opaque-class.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -1,4 +1,3 @@
-import { keepFromProxies } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { NodeAdmin } from './node/node-admin.js';
 import type { NodeLifecycle } from './node/node-lifecycle.js';
@@ -18,8 +17,9 @@ export class ClusterNode extends NodeAdmin implements AsyncDisposable {
   readonly #lifecycle: NodeLifecycle;
   readonly #metrics = new MetricsRegistry();
 
-  static {
-    keepFromProxies(this, 'ClusterNode');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'ClusterNode';
   }
 
   private constructor(lifecycle: NodeLifecycle) {

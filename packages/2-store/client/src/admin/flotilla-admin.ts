@@ -4,7 +4,6 @@ import {
   invalidArgument,
   invalidConfig,
   isFlotillaError,
-  keepFromProxies,
   LIST,
   notReady,
   record,
@@ -66,8 +65,9 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   readonly #parts: AdminParts;
   readonly #caller: AdminCaller;
 
-  static {
-    keepFromProxies(this, 'FlotillaAdmin');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'FlotillaAdmin';
   }
 
   /** For a client's `admin`; use `open` otherwise. */

@@ -5,10 +5,10 @@ import { type ClientOptions, clientSettings } from '../client-options.js';
 import { ClusterView } from '../cluster-view/cluster-view.js';
 import { reachCluster } from '../cluster-view/reach-cluster.js';
 import { linkOptionsOf, NodeLinks } from '../connection/node-links.js';
+import { RequestEngine } from '../request/request-engine.js';
 import { BasicClient } from './basic-client.js';
 import { ClientCore } from './client-core.js';
 import { ClientServices } from './client-services.js';
-import { RequestEngine } from '../request/request-engine.js';
 
 /** Connects to a cluster. Rejects as `FlotillaClient.connect` does. */
 export async function connectServices(options: ClientOptions): Promise<ClientServices> {

@@ -1,4 +1,4 @@
-import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
+import { badArgument } from '@flotilla/errors/internal';
 import type { CompareTarget } from '@flotilla/protocol';
 import { type BytesLike, bytesOf, copyIfBytes } from './arguments.js';
 import { encodeJson } from './json-values.js';
@@ -93,8 +93,9 @@ export class TxnBuilder {
   readonly #success: TxnOpSpec[] = [];
   readonly #failure: TxnOpSpec[] = [];
 
-  static {
-    keepFromProxies(this, 'TxnBuilder');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'TxnBuilder';
   }
 
   /** Made by `client.txn()`. */

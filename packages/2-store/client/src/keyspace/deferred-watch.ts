@@ -1,4 +1,4 @@
-import { isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { isFlotillaError } from '@flotilla/errors/internal';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent } from '../watch/watch-api.js';
 import { withKeyspaceName } from './keyspace-name.js';
@@ -12,8 +12,9 @@ export class DeferredWatch implements ConnectedWatch {
   #wantsProgress = false;
   #isClosed = false;
 
-  static {
-    keepFromProxies(this, 'Watch');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Watch';
   }
 
   /** @param open Resolves when a watch has started. Calls `use` with each one that it tries */

@@ -1,10 +1,4 @@
-import {
-  badArgument,
-  FlotillaError,
-  isFlotillaError,
-  keepFromProxies,
-  toFlotillaError,
-} from '@flotilla/errors/internal';
+import { badArgument, FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { BoundedCache, onAbort } from '@flotilla/runtime/internal';
 import { withOutcome } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
@@ -42,8 +36,9 @@ export class NamedCalls implements Keyspaces {
   readonly #queues = new Map<string, Set<Waiter>>();
   #clusterId: string | undefined;
 
-  static {
-    keepFromProxies(this, 'Keyspaces');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Keyspaces';
   }
 
   constructor(parts: Coordination) {

@@ -1,4 +1,4 @@
-import { FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { FlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { CallOptions } from '../data/requests.js';
@@ -76,8 +76,9 @@ export class HeldLease implements Lease {
   #isLost = false;
   #released: Promise<void> | undefined;
 
-  static {
-    keepFromProxies(this, 'Lease');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Lease';
   }
 
   /** @param since - When the grant was sent */

@@ -1,4 +1,4 @@
-import { isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { isFlotillaError } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
@@ -77,8 +77,9 @@ export class LivePairs implements LiveView {
   readonly #iterated = new AbortController();
   #pairs: Pairs = new Map();
 
-  static {
-    keepFromProxies(this, 'LiveView');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'LiveView';
   }
 
   /** @throws {FlotillaError} InvalidArgument */

@@ -1,4 +1,3 @@
-import { keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/protocol';
 import type { KeyAccess } from '../client-api.js';
 import type { BytesLike } from '../data/arguments.js';
@@ -24,8 +23,9 @@ export class HeldLock implements Lock {
   readonly name: string;
   readonly #entry: QueueEntry;
 
-  static {
-    keepFromProxies(this, 'Lock');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Lock';
   }
 
   constructor(entry: QueueEntry) {

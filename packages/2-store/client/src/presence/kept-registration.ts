@@ -1,4 +1,4 @@
-import { type FlotillaError, isFlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors/internal';
 import { checkCallerInput, type Compare, putOperation, type TxnOperation } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { ClientCore } from '../core/client-core.js';
@@ -54,8 +54,9 @@ export class KeptRegistration implements Registration {
   #writtenAt: number;
   #failure: FlotillaError | undefined;
 
-  static {
-    keepFromProxies(this, 'Registration');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Registration';
   }
 
   private constructor(parts: Coordination, request: LeaseRequest, value: Uint8Array, grant: Grant) {

@@ -1,4 +1,4 @@
-import { badArgument, type FlotillaError, keepFromProxies } from '@flotilla/errors/internal';
+import { badArgument, type FlotillaError } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/protocol';
 import { cursorScope, decodeCursor, encodeCursor, withoutMachines } from '@flotilla/protocol/internal';
 import { microtask } from '@flotilla/runtime/internal';
@@ -51,8 +51,9 @@ export class KeyWatch implements ConnectedWatch {
   #progressWanted = 0;
   #end: { readonly error: FlotillaError | undefined } | undefined;
 
-  static {
-    keepFromProxies(this, 'Watch');
+  /** @internal With a tag, Vue does not wrap this object in a Proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'Watch';
   }
 
   /** Begins at once. @throws {FlotillaError} InvalidArgument, CursorInvalid, Aborted */

@@ -54,18 +54,8 @@ function indexProblems(found: readonly IndexFinding[]): Problem[] {
   const building = found.filter(({ vshardsLeft }) => vshardsLeft > 0);
   if (building[0] === undefined) return [];
   const left = sum(found, (each) => each.instancesLeft);
-  const percent = Math.min(
-    99,
-    Math.floor(
-      100 *
-        (1 -
-          left /
-            Math.max(
-              1,
-              sum(found, (each) => each.instances),
-            )),
-    ),
-  );
+  const all = sum(found, (each) => each.instances);
+  const percent = Math.min(99, Math.floor(100 * (1 - left / Math.max(1, all))));
   const message = `the index "${building[0].index}" of the machine "${building[0].machine}" is ${percent} % built`;
   const obstacle = building.find((each) => each.obstacle !== null)?.obstacle;
   const nodes = building.map(({ node }) => node);

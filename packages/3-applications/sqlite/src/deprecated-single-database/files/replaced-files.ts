@@ -1,8 +1,8 @@
 // A database that a snapshot replaces may have been the better copy after all, so it is kept for the operator.
-import { sum } from '@flotilla/bytes/internal';
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { sum } from '@flotilla/bytes/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { diskSpaceOf } from '@flotilla/storage-node/internal';
 import { syncFolder } from './durable-files.js';

@@ -1,6 +1,7 @@
+import { type Peers, peersOf, RequestId } from '@flotilla/cluster/internal';
 import type { SimulatedNode } from '@flotilla/simulator';
 import { databaseSubject, deploySubject, FAILING_RELEASE, tenantSubject } from '@flotilla/simulator/internal';
-import { leads, statusOf } from './scenario-run.js';
+import { expect, leads } from './scenario-run.js';
 import type { Scenarios } from './scenario.js';
 
 const BAD_DEPLOYS = 3;
@@ -42,7 +43,8 @@ export const TENANT_SCENARIOS: Scenarios = {
     play: () => Promise.resolve(),
   },
   // The operator restarts one member after another with a bad release, and takes it back. Each restarted member is made
-  // the leader at once, so it gets the calls of the others before it has asked for their releases.
+  // the leader at once, and its questions about releases fail. So it gets the calls of the others while it knows none
+  // of their releases.
   'leader-refuses-its-release': {
     subject: () => deploySubject(Array.from({ length: BAD_DEPLOYS }, () => FAILING_RELEASE)),
     faultsMs: 12_000,
@@ -52,13 +54,25 @@ export const TENANT_SCENARIOS: Scenarios = {
       while (await run.until(3_000, () => restarted() !== undefined)) {
         const member = restarted() as SimulatedNode;
         lives.set(member, member.life);
-        await run.until(1_000, () => statusOf(member) !== undefined);
+        await run.until(1_000, () => member.isUp && peersOf(member.node) !== undefined);
+        const peers = peersOf(member.node);
+        expect(peers !== undefined, `${member.name} has not started`);
+        const answerAgain = failRequests(peers, RequestId.TenantRelease);
         for (let waitedMs = 0; waitedMs < 1_000; waitedMs += 20) {
           const leader = run.computers.find(leads);
           if (leader !== undefined && leader !== member) run.transfer(leader, member);
           await run.wait(20);
         }
+        answerAgain();
       }
     },
   },
 };
+
+/** Fails a member's requests of one kind, until the result is called. Cut links would also stop its Raft messages. */
+function failRequests(peers: Peers, id: number): () => void {
+  const call = peers.call.bind(peers);
+  peers.call = (node, kind, ...rest) =>
+    kind.id === id ? Promise.reject(new Error('the request was lost')) : call(node, kind, ...rest);
+  return () => void (peers.call = call);
+}

@@ -1,9 +1,9 @@
 // Divides what only the full tests run into shares of about equal length. Each run of CI adds one share.
 import { listTests } from '../checks/src/list-tests.mjs';
-import { read } from '../checks/src/workspace.mjs';
+import { filesBelow, read } from '../checks/src/workspace.mjs';
 import { PARTS } from './steps.mjs';
 
-export const SHARE_COUNT = 12;
+export const SHARE_COUNT = 20;
 
 /** CI must give the same result every time, so its share draws no seed. */
 const SEED = 1;
@@ -16,7 +16,7 @@ const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 
 /** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
-  ['planted-bugs/dist', 8],
+  ['bugs/tenants', 5],
   ['rooms/faults', 5],
   ['e2e/upgrade', 4],
   ['test:deno', 3],
@@ -41,7 +41,17 @@ export function nightlyJobs() {
     .map((file) => ({ name: nameOf(file), ...file }));
   const otherRuntimes = PARTS.code.filter(({ name }) => name === 'deno' || name === 'chromium');
   const commands = [...otherRuntimes, ...PARTS.proofs].flatMap((step) => step.commands(SEED));
-  return [...files, ...commands.map((command) => ({ name: command.join(' '), command }))];
+  const jobsOf = (command) =>
+    command.join(' ').includes('planted-bugs') ? bugsByArea(command) : [{ name: command.join(' '), command }];
+  return [...files, ...commands.flatMap(jobsOf)];
+}
+
+/** All planted bugs together would take too long for one share. */
+function bugsByArea(command) {
+  return filesBelow('tools/proof/planted-bugs/bugs').map((path) => {
+    const names = Array.from(read(path).matchAll(/^=== (\S+)$/gm), ([, name]) => name);
+    return { name: path, command: [...command, '--only', names.join(',')] };
+  });
 }
 
 /** Gives each job, the longest first, to the shortest share. Returns { jobs, minutes } for each share. */

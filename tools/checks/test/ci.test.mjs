@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { commandsOf, nightlyJobs, sharesOf } from '../../ci/nightly-shares.mjs';
 import { currentTree, reportOf, resultOf, saveResult } from '../../ci/results.mjs';
 import { FULL_STEPS, PARTS, USUAL_STEPS } from '../../ci/steps.mjs';
+import { ALL_BUGS } from '../../proof/planted-bugs/src/read-bugs.ts';
 import { NIGHTLY_TESTS } from '../../vitest/nightly-tests.ts';
 import { sourceFiles } from '../src/git.mjs';
 import { listTests } from '../src/list-tests.mjs';
@@ -87,7 +88,9 @@ describe('the full tests', () => {
       path.includes('.full.test.') || NIGHTLY_TESTS.some((one) => posix.matchesGlob(path, one));
     const proofs = PARTS.proofs.flatMap((step) => step.commands(1)).flat();
     expect([...sourceFiles().filter(isNightly), ...proofs].filter((word) => !words.includes(word))).toEqual([]);
-    expect(Math.max(...shares.map(({ minutes }) => minutes))).toBeLessThanOrEqual(12);
+    const planted = words.flatMap((word, at) => (words[at - 1] === '--only' ? word.split(',') : []));
+    expect(ALL_BUGS.map(({ name }) => name).filter((name) => !planted.includes(name))).toEqual([]);
+    expect(Math.max(...shares.map(({ minutes }) => minutes))).toBeLessThanOrEqual(8);
   });
 });
 

@@ -438,14 +438,17 @@ test('a sweep whose plan is stale when it reaches the log is skipped, and does n
 });
 
 describe('a group that is too large', () => {
-  function withLargeGroup({ hasOldClients = false, canFork = true, isShortOfMemory = false, stoppedOn = 0 }) {
+  function withLargeGroup(
+    { hasOldClients = false, canFork = true, isShortOfMemory = false, stoppedOn = 0 },
+    options: Partial<RebalancerLoopOptions> = {},
+  ) {
     const groups = [{ group: 5, writes: 0, reads: 0, bytes: 2_000, canFork, isShortOfMemory }];
     const loads = [1, 2, 3].map((node) => {
       const stopped = node === stoppedOn ? [{ group: 5, forMs: 0, healing: 'reopening' as const }] : [];
       return { node, labels: [], hears: [], cpu: 0, groups, hasOldClients, stopped };
     });
     const dispatcher = { dispatch: async () => undefined, split: async () => undefined };
-    return new Sweeps({ splitBytes: 1_000, loads: { read: async () => loads }, dispatcher });
+    return new Sweeps({ splitBytes: 1_000, loads: { read: async () => loads }, dispatcher, ...options });
   }
 
   test('is halved, and then left alone for a while', async () => {
@@ -461,6 +464,12 @@ describe('a group that is too large', () => {
     const routing = withSplitRouted(withChild(sweeps.state.routing, 5, split.child), split);
     sweeps.state = { ...sweeps.state, routing, targets: targetsOf(routing) };
     expect((await sweeps.sweep()).outcome).toBe('nothing');
+  });
+
+  test('stays whole if an election begins while it is measured', async () => {
+    const sweeps: Sweeps = withLargeGroup({}, { sizes: { of: async () => void (sweeps.electing = [3]) } });
+    expect((await sweeps.sweep()).outcome).toBe('skipped');
+    expect(sweeps.loop.metrics.splits).toBe(0);
   });
 
   test('stays whole while one of its replicas has stopped', async () => {

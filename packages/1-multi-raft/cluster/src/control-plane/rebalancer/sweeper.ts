@@ -250,8 +250,7 @@ export class Sweeper {
     this.#blockedRemovals = blockedRemovals;
     this.#membersWithoutSpace = membersWithoutSpace;
     if (moves.length === 0) {
-      if (scope === 'memory')
-        return this.#report('skipped', `group ${[...findings.leaderless].join(', ')} is electing a leader`);
+      if (scope === 'memory') return this.#skipForElections([...findings.leaderless]);
       const idle = { ...this.#report('nothing', remark), placement };
       return scope === 'members' ? idle : this.#split(findings, idle, dryRun);
     }
@@ -303,6 +302,10 @@ export class Sweeper {
     return waitedMs < PATIENCE_KICKS * this.#options.kickDelayMs ? 'memory' : 'balance';
   }
 
+  #skipForElections(groups: readonly number[]): SweepReport {
+    return this.#report('skipped', `group ${groups.join(', ')} is electing a leader`);
+  }
+
   /** The last resort, if no replica has to move. Returns `idle` if no split is due. */
   async #split(findings: SweepFindings, idle: SweepReport, dryRun: boolean): Promise<SweepReport> {
     const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0, leaderPreference = [] } = this.#options;
@@ -324,6 +327,9 @@ export class Sweeper {
       return { ...idle, remark };
     }
     if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
+    // An election may have begun while the group was measured.
+    const electing = this.#options.gate.electing().filter((group) => !findings.leaderless.has(group));
+    if (electing.length > 0) return this.#skipForElections(electing);
     this.#step = 'split';
     await dispatcher.split(split);
     this.#sizes.delete(split.group);

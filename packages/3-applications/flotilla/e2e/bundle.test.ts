@@ -1,6 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { gzipSync } from 'node:zlib';
 import { freePort, temporaryFolder } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
@@ -130,7 +130,7 @@ test("the package is required, and signs tokens, with the condition and the few 
   expect(output).toBe('browser-index.cjs function\nES256\n');
 });
 
-/** The size that flotilla/browser had in release 0.9, in kB after gzip. */
+/** The size that flotilla/browser had in release 0.9, in kB after `gzip -9`. Node's zlib packs a little differently. */
 const BROWSER_BUDGET_KB = 486;
 
 // A bundle of the sources would be too small: the chunks of the package keep each statement that may have an effect.
@@ -138,7 +138,9 @@ test("a page's bundle of flotilla/browser is within its budget, and within 2 % o
   const stdin = { contents: "export * from './browser.js'", resolveDir: fileURLToPath(built('.')) };
   const options = { bundle: true, minify: true, format: 'esm', write: false, logLevel: 'error' } as const;
   const bundle = Buffer.concat((await build({ ...options, stdin })).outputFiles.map(({ contents }) => contents));
-  const sizesKb = [bundle, gzipSync(bundle, { level: 9 })].map(({ length }) => Math.round(length / 1_000));
+  const sizesKb = [bundle, execFileSync('gzip', ['-9'], { input: bundle })].map(({ length }) =>
+    Math.round(length / 1_000),
+  );
   expect(sizesKb[1]).toBeLessThanOrEqual(BROWSER_BUDGET_KB);
 
   const guide = readFileSync(new URL('../../../../docs/guide/tabs.md', import.meta.url), 'utf8');

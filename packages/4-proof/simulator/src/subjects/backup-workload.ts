@@ -26,7 +26,7 @@ export interface Account {
 export interface Bank {
   /** The cluster level that it needs. */
   readonly level: number;
-  transfer(client: FlotillaClient, number: number, prng: Prng): Promise<void>;
+  transfer(client: FlotillaClient, number: number, prng: Prng, begunAtMs: number): Promise<void>;
   /** Resolves to all accounts, once no money is on its way. */
   accountsOf(client: FlotillaClient, runtime: Runtime): Promise<readonly Account[]>;
   /** Restores a backup into a cluster of its own, and lets `read` use it. */
@@ -123,8 +123,9 @@ export class BackupWorkload implements Workload {
 
   async #transfer(client: FlotillaClient, prng: Prng): Promise<void> {
     const number = this.#history.begin();
-    this.#begunAtMs.set(number, this.#runtime.wallClock());
-    await this.#bank.transfer(client, number, prng);
+    const begunAtMs = this.#runtime.wallClock();
+    this.#begunAtMs.set(number, begunAtMs);
+    await this.#bank.transfer(client, number, prng, begunAtMs);
     this.#history.acknowledged(number);
   }
 

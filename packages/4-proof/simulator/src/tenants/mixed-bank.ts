@@ -24,6 +24,8 @@ interface Payment {
   readonly number: number;
   readonly to: readonly [kind: string, key: string];
   readonly amount: number;
+  /** For a timer, by the client's clock. A leader's clock may have jumped further ahead than the run lasts. */
+  readonly dueAtMs: number;
 }
 
 /** `pending` counts the payments that wait for a timer or an effect. */
@@ -58,7 +60,7 @@ const ledger = {
       );
       if (way === 'message') return pay(db, payment);
       db.prepare('INSERT INTO pending VALUES (?)').run(number);
-      if (way === 'timer') db.schedule(db.now + (number % 500), 'release', payment);
+      if (way === 'timer') db.schedule(payment.dueAtMs, 'release', payment);
       else db.effect('clear', [payment], { done: 'cleared' });
     },
     release,
@@ -110,7 +112,7 @@ export function machinesAfter(deploys: number): Readonly<Record<(typeof KINDS)[n
 
 export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
   level: FeatureLevel.databases,
-  async transfer(client, number, prng) {
+  async transfer(client, number, prng, begunAtMs) {
     const wait = { timeoutMs: TIMEOUT_MS };
     if (prng.chance(0.1))
       return await client.lock(
@@ -121,7 +123,12 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
     if (prng.chance(0.1)) return void (await client.put(RECEIPTS + number, '', wait));
     const [kind, key] = [prng.pick(KINDS), prng.pick(KEYS)];
     const accounts = client.machine<typeof ledger>(kind);
-    const payment: Payment = { number, to: [prng.pick(KINDS), prng.pick(KEYS)], amount: prng.integer(2, 1_000_000) };
+    const payment: Payment = {
+      number,
+      to: [prng.pick(KINDS), prng.pick(KEYS)],
+      amount: prng.integer(2, 1_000_000),
+      dueAtMs: begunAtMs + (number % 500),
+    };
     const [account, way] = [accounts.of(key, wait), prng.pick(WAYS)];
     // These may share a batch with the transfer, and must change nothing.
     const others =

@@ -20,7 +20,8 @@ export const cannotMeasure: boolean = process.platform !== 'linux' || spawnSync(
 /** The type of shop.mjs. */
 export interface Shop {
   migrations: string[];
-  commands: Record<'sell' | 'sellSoon' | 'fail', (db: never, id: number) => unknown> & { grow(db: never): void };
+  commands: Record<'sell' | 'sellSoon', (db: never, id: number) => unknown> &
+    Record<'grow' | 'fail', (db: never) => void>;
   queries: { items(db: never): unknown[]; report(db: never): void; read(db: never, times: number): void };
 }
 

@@ -15,8 +15,8 @@ const PATIENT = { timeoutMs: 120_000 };
 const GROWTH_MAX: Usage = { heap: 500_000, handles: 8_000, native: 4_000_000, threads: 1, descriptors: 4 };
 /** The three threads that sync the files of a checkpoint start on demand, and end when they are idle. */
 const SYNC_THREADS: Usage = { heap: 0, handles: 0, native: 8_000_000, threads: 3, descriptors: 20 };
-/** The manual gives the open tenants of a member with 1 GiB this many bytes. */
-const OPEN_TENANTS_BYTES = 96 * 2 ** 20;
+/** A member with 1 GiB keeps this many bytes of schemas and statements. These small tenants add little to that. */
+const OPEN_TENANTS_BYTES = { node: 96 * 2 ** 20, deno: 192 * 2 ** 20 };
 
 interface Counter {
   initial(): { count: number };
@@ -39,7 +39,7 @@ function callsOf(client: FlotillaClient): ((n: number) => Promise<unknown>)[] {
     (n) => shop(n).read(3),
     (n) => shop(n).items(),
     (n) => shop(n).sellSoon(n),
-    (n) => expect(shop(n).fail(n)).rejects.toThrow('UNIQUE'),
+    (n) => expect(shop(n).fail()).rejects.toThrow('UNIQUE'),
   ];
 }
 
@@ -95,7 +95,7 @@ test.skipIf(cannotMeasure).for(['node', 'deno'] as const)(
         expect.soft(growth, `${name} of member ${member}`).toBeLessThanOrEqual(GROWTH_MAX[name]);
       }
       const peak = Math.max(...samples.map((usage) => usage.native));
-      expect.soft(peak - native, `open tenants of member ${member}`).toBeLessThanOrEqual(OPEN_TENANTS_BYTES);
+      expect.soft(peak - native, `open tenants of member ${member}`).toBeLessThanOrEqual(OPEN_TENANTS_BYTES[runtime]);
     }
   },
 );

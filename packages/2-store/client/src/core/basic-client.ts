@@ -26,8 +26,8 @@ import type { Scope } from './scope.js';
 export interface BasicCalls extends Omit<BasicClient, 'core'> {}
 
 /**
- * Reads, writes and watches keys, in the scope of a core. Machines need no more than this. So browser tabs use this
- * class, and their bundle lacks the code of locks, imports, exports and administration that its subclasses add.
+ * A client that only reads, writes and watches keys. Its subclasses add locks, imports, exports and administration.
+ * Browser tabs need none of those, so they use this class, which keeps their bundle small.
  */
 export class BasicClient {
   readonly #core: ClientCore;

@@ -22,9 +22,12 @@ export const LASTING_FAULT_SCENARIOS: Readonly<Record<string, LastingFaultPlan>>
     state: 'memory',
     faults: [{ kind: 'stopped-large-group', computer: 'n6', afterMs: 0 }],
   },
+  // The free share of a disk must hold a snapshot, and the segments that the log takes while it compacts. With fewer
+  // groups the disks are smaller, and can fill without any repair.
   'dead-server-and-tight-disks': {
     ...CLUSTER,
     nodes: 4,
+    groups: 24,
     state: 'memory',
     faults: [
       { kind: 'tight-disks', computer: 'n1', afterMs: 5_000 },

@@ -33,7 +33,8 @@ describe('a server with a heap of 64 MiB', () => {
 
   /** Writes up to `count` keys and returns the error of the first refused write. */
   async function fill(count: number): Promise<unknown> {
-    await using connected = await connect(servers.endpoints);
+    // A nearly full heap can silence the server for seconds. The refusal of a second attempt would not be definite.
+    await using connected = await connect(servers.endpoints, { attemptTimeoutMs: 60_000 });
     const { client } = connected;
     const leases: number[] = [];
     let refusal: unknown;

@@ -213,9 +213,10 @@ export class TenantRequests {
         throw notReady('the record of earlier calls cannot be read', { cause });
       });
       const obstacle = newer.olderCode?.obstacleTo(call);
-      if (obstacle !== undefined) throw needsNewerRelease(call, obstacle, newer);
-      if (this.#member.runner.code[kind].includes(call.name))
+      if (obstacle === undefined && this.#member.runner.code[kind].includes(call.name))
         throw notReady('this member has just learned of such calls');
+      if (!newer.isBarred) deploys.waitFor(newer, group);
+      if (obstacle !== undefined) throw needsNewerRelease(call, obstacle, newer);
     }
     const others = [...(await code.ofOthers())].flatMap(([id, names]) => (names[kind].includes(call.name) ? [id] : []));
     code.handOver(group, others);

@@ -1,8 +1,8 @@
 // During a rolling deploy, members have different releases, and any of them may lead the group of a tenant. A call of a
 // newer release must meet neither an older schema, nor older code that would drop an argument.
 //
-// So a leader hands its group to a replica that has the newer release. If none has, it runs that release's migrations,
-// which are only text, and then the calls that its own code can run.
+// So a leader hands its group to a replica that has the newer release. If none has, or none takes the group in time,
+// it runs that release's migrations, which are only text, and then the calls that its own code can run.
 import { peersOf } from '@flotilla/cluster/internal';
 import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import { type Call, RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
@@ -225,8 +225,22 @@ export class Deploys {
     return state.kind === 'accepted' ? state.revertsTo : undefined;
   }
 
-  /** @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group */
+  /**
+   * A member that is too slow to take the group does not count, or it would hold up the calls that can run here.
+   *
+   * @throws {FlotillaError} NotReady if another replica has the release, to which this leader then hands the group
+   */
   leaveTo({ members }: NewerRelease, group: number): void {
+    const quick = members.filter((id) => !this.#code.isTooSlow(group, id));
+    this.#handOver(group, quick);
+  }
+
+  /** Like `leaveTo`, for a call that cannot run here. That call waits for a slow member too. */
+  waitFor({ members }: NewerRelease, group: number): void {
+    this.#handOver(group, members);
+  }
+
+  #handOver(group: number, members: readonly number[]): void {
     // The calls of another database would bring the group back.
     const suitable = members.filter((id) => this.#isUp(id) && this.#member.suitsOthers(id));
     this.#code.handOver(group, suitable);

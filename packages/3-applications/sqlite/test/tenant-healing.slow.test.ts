@@ -43,7 +43,8 @@ test.for([
     await until('all copies are equal', () => areEqual(filesOf('a')));
     expect(await members[0]!.of('a').read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
     expect(filesOf('other').map((path) => statSync(path).ino)).toEqual(inodes);
-    expect(await reports()).toMatchObject([{ damagedCount: 0 }, { damagedCount: 0 }, { damagedCount: 0 }]);
+    // An attempt that has failed stays in the report until the next sweep.
+    await until('nothing is reported', async () => (await reports()).every(({ damagedCount }) => damagedCount === 0));
   },
 );
 

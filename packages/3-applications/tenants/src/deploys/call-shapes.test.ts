@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   addCall,
   addShape,
@@ -87,6 +87,15 @@ test('a function keeps at most 1,024 names, and none below eight objects', () =>
   expect((storedShapeOf(wide) as readonly unknown[]).flat(Infinity).length / 2).toBeLessThanOrEqual(1_025);
   expect(fits(wide, [{}, { currency: 'JPY' }])).toBe(false);
   expect([7, 8].map((depth) => fits(shapeOf([[nested(depth, {})]]), [nested(depth, { a: 1 })]))).toEqual([false, true]);
+});
+
+test('a nested document is walked a few times, and not once for each place that becomes a dictionary', () => {
+  const document = [8, 7, 6, 6, 5].reduce<unknown>((inner, width) => withNames(width, inner), 1);
+  const shape = emptyShape();
+  const walks = vi.spyOn(shape.parts, 'values');
+  addCall(shape, [document], 1);
+  expect(walks.mock.calls.length).toBeLessThan(20);
+  expect(fits(shape, [document])).toBe(true);
 });
 
 test('the stored form has hashes of names, and no values', () => {

@@ -124,15 +124,34 @@ function makeDictionary(place: Shape, latest: number): void {
   place.parts.set(ANY_NAME, any);
 }
 
+/**
+ * Makes dictionaries of the widest places until the function has few enough names. One pass takes all places of one
+ * width, so there are at most `PLACE_NAMES_MAX` passes, however many places a document has.
+ */
 function limitNames(shape: Shape): void {
-  for (let places = placesIn(shape); places.length > FUNCTION_NAMES_MAX + 1; places = placesIn(shape)) {
-    const widest = places.reduce((best, each) => (each.parts.size > best.parts.size ? each : best));
-    makeDictionary(widest, widest.since);
-  }
+  let excess = namesIn(shape) - FUNCTION_NAMES_MAX;
+  const narrow = (place: Shape, width: number): void => {
+    if (excess <= 0) return;
+    if (place.parts.size >= width) {
+      excess -= namesIn(place);
+      makeDictionary(place, place.since);
+      excess += namesIn(place);
+    }
+    for (const part of place.parts.values()) narrow(part, width);
+  };
+  while (excess > 0) narrow(shape, greatestWidthIn(shape));
 }
 
-function placesIn(shape: Shape): Shape[] {
-  return [shape, ...[...shape.parts.values()].flatMap(placesIn)];
+function namesIn({ parts }: Shape): number {
+  let names = parts.size;
+  for (const part of parts.values()) names += namesIn(part);
+  return names;
+}
+
+function greatestWidthIn({ parts }: Shape): number {
+  let width = parts.size;
+  for (const part of parts.values()) width = Math.max(width, greatestWidthIn(part));
+  return width;
 }
 
 /**

@@ -147,12 +147,16 @@ function checkExpiry({ ttlMs }: Expiry): void {
 }
 
 function checkTxn(txn: TxnOperation, operationsLeft: number): void {
-  const total = countAll(txn);
-  if (total > TXN_TOTAL_MAX)
-    throw commandOverLimit('operations and compares in all of a transaction', TXN_TOTAL_MAX, total);
+  checkTxnTotal(countAll(txn));
   checkTxnOperations(txn, operationsLeft);
   writesOf(txn.success);
   writesOf(txn.failure);
+}
+
+/** @throws {FlotillaError} LimitExceeded */
+export function checkTxnTotal(total: number): void {
+  if (total > TXN_TOTAL_MAX)
+    throw commandOverLimit('operations and compares in all of a transaction', TXN_TOTAL_MAX, total);
 }
 
 function countAll(txn: TxnOperation): number {

@@ -75,3 +75,8 @@ test('halves of surrogate pairs differ from each other, and give keys that are U
   const encoded = ['\ud83d', '\ud83e', '\ufffd', '|3d83d', '😀'].map((text) => encodeParts('value', text));
   expect(new Set(encoded.map((text) => text.toWellFormed())).size).toBe(5);
 });
+
+test('a sparse array is refused once its text is longer than a key', () => {
+  const sparse = Object.assign([], { length: 2 ** 32 - 1 });
+  expect(() => encodeParts('equals', sparse)).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+});

@@ -1,6 +1,7 @@
 // The values of an index, as text whose UTF-8 bytes sort as the values do. It has no braces, so it can stand before the
 // hash tag of a key.
-import { badArgument } from '@flotilla/errors/internal';
+import { badArgument, checkSizeSoFar } from '@flotilla/errors/internal';
+import { KEY_BYTES_MAX } from './limits.js';
 
 /** One part of an index's value. A Date counts as its ISO text, a bigint as its number, and undefined as null. */
 export type IndexPart = string | number | bigint | boolean | Date | null | undefined;
@@ -26,11 +27,19 @@ const PART = 'be text, a number, a Date, true, false or null';
 
 const BITS = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
 
-/** The parts of a value, without its end. @throws {FlotillaError} InvalidArgument */
-export function encodeParts(argument: string, value: unknown): string {
+/**
+ * The parts of a value, without its end.
+ *
+ * @param bytesMax An array is refused as soon as its text is longer
+ * @throws {FlotillaError} InvalidArgument, LimitExceeded
+ */
+export function encodeParts(argument: string, value: unknown, bytesMax: number = KEY_BYTES_MAX): string {
   if (!Array.isArray(value)) return encodePart(argument, value);
   let text = '';
-  for (const part of value) text += encodePart(argument, part);
+  for (const part of value) {
+    text += encodePart(argument, part);
+    checkSizeSoFar(argument, text.length, bytesMax);
+  }
   return text;
 }
 
@@ -75,7 +84,7 @@ function hex(bits: number): string {
  * The encoded values that a search finds: those that begin with a prefix, or those from `low` to before `high`. A range
  * that is open at one side stays within the type of its bound, so that `to: 100` finds no null.
  *
- * @throws {FlotillaError} InvalidArgument
+ * @throws {FlotillaError} InvalidArgument, LimitExceeded
  */
 export function encodeBounds(bounds: IndexBounds): { readonly low: string; readonly high?: string } {
   const { equals, prefix, from, to } = bounds;

@@ -48,7 +48,14 @@ export {
 } from './call-batch.js';
 export { readClientFrame } from './client-frame.js';
 export { encodeClusterMap } from './cluster-map.js';
-export { checkCallerInput, checkCommand, checkRange, commandOverLimit, invalidCommand } from './command-check.js';
+export {
+  checkCallerInput,
+  checkCommand,
+  checkRange,
+  checkTxnTotal,
+  commandOverLimit,
+  invalidCommand,
+} from './command-check.js';
 export {
   commandVersion,
   decodeCommand,

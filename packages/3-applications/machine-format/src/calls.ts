@@ -1,8 +1,9 @@
 // What a caller sends to the leader, and what it gets back.
 import { blob, decode, list, union, utf8, varint } from '@flotilla/bytes/internal';
 import { checkSize, type FlotillaError, isFlotillaError, malformed, notReady } from '@flotilla/errors/internal';
-import { type Call, encodeWith, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
+import { type Call, encodeWith } from '@flotilla/protocol/internal';
 import { encodeForMember, encodeValue } from './values/value-codec.js';
+import { ARGUMENTS_LIMIT } from './values/value-limits.js';
 
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
@@ -23,9 +24,6 @@ export const LONG_POLL_MS = 15_000;
 /** Leaders before release 0.8 ignore it. */
 export const TAKES_DELTAS = ' d';
 
-/** The arguments of one call. */
-export const ARGUMENT_BYTES_MAX: number = VALUE_BYTES_MAX - 4_096;
-
 /** The first byte of an outcome is below it. */
 const FIRST_REPLY_TAG = 16;
 const REPLY = /* @__PURE__ */ union('kind of reply', {
@@ -38,17 +36,15 @@ const NOT_A_REPLY = /* @__PURE__ */ malformed('a reply');
 
 /** @throws {FlotillaError} InvalidArgument, LimitExceeded */
 export function callOf(name: string, given: readonly unknown[]): Call {
-  return checkedCall(name, encodeForMember(given, 'arguments'));
+  const args = encodeForMember(given, 'arguments');
+  // Their tag counts too.
+  checkSize(ARGUMENTS_LIMIT.what, args.length, ARGUMENTS_LIMIT.bytesMax);
+  return { name, args };
 }
 
 /** Like `callOf`, for a timer, whose arguments the clients of all releases read. */
 export function storedCallOf(name: string, given: readonly unknown[]): Call {
-  return checkedCall(name, encodeValue(given, 'arguments'));
-}
-
-function checkedCall(name: string, args: Uint8Array): Call {
-  checkSize('the arguments', args.length, ARGUMENT_BYTES_MAX);
-  return { name, args };
+  return { name, args: encodeValue(given, 'arguments', ARGUMENTS_LIMIT) };
 }
 
 export function encodeReply(reply: Reply): Uint8Array {

@@ -1,6 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export {
-  ARGUMENT_BYTES_MAX,
   callOf,
   decodeReply,
   encodeReply,
@@ -86,17 +85,17 @@ export {
   REPLACE,
   type Splice,
 } from './values/patch.js';
-export {
-  checkFieldNames,
-  checkPart,
-  checkState,
-  checkStorable,
-  type Path,
-  withoutHalfPairs,
-} from './values/storable.js';
+export { checkFieldNames, checkState, type Path, StorableCheck, withoutHalfPairs } from './values/storable.js';
 export { asUser, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
 export { decodeValue, encodeChecked, encodeForMember, encodeValue } from './values/value-codec.js';
 export { type Fields, isContainer, isObject, kindOf, setField } from './values/value-kind.js';
+export {
+  ARGUMENT_BYTES_MAX,
+  ARGUMENTS_LIMIT,
+  STATE_BYTES_MAX,
+  STATE_LIMIT,
+  type ValueLimit,
+} from './values/value-limits.js';
 export { isLarge, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';
 export {
   type FieldPath,

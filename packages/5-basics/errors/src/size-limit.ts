@@ -6,3 +6,12 @@ export function checkSize(what: string, bytes: number, bytesMax: number): void {
   const message = `${what} would take ${bytes} bytes, and at most ${bytesMax} are allowed; nothing was changed`;
   throw limitExceeded(`bytes of ${what}`, bytesMax, bytes, message);
 }
+
+/** Like `checkSize`, for a walk over a value that stops at the limit. @throws {FlotillaError} LimitExceeded */
+export function checkSizeSoFar(what: string, bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  const message =
+    `${what} would take more than the ${bytesMax} bytes that are allowed; nothing was changed. ` +
+    'An object counts each time it occurs';
+  throw limitExceeded(`bytes of ${what}`, bytesMax, bytes, message);
+}

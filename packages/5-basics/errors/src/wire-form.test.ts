@@ -174,3 +174,9 @@ describe('toFlotillaError', () => {
     expect(toFlotillaError(foreign).code).toBe('Internal');
   });
 });
+
+test('a thrown array is described without its items, which may be shared billions of times', () => {
+  let shared: unknown[] = [];
+  for (let depth = 0; depth < 40; depth++) shared = [shared, shared];
+  expect(decodeError(encodeError(shared)).code).toBe('Internal');
+});

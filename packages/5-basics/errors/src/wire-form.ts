@@ -1,5 +1,5 @@
 import { isError } from './any-realm.js';
-import { isRecord } from './argument-rules.js';
+import { isRecord, shown } from './argument-rules.js';
 import {
   type DetailKind,
   ERROR_SHAPES,
@@ -168,6 +168,8 @@ export function reasonOf(error: FlotillaError): string {
 
 function textOf(value: unknown): string {
   try {
+    // The text of an array has all its items, also those of the arrays in it.
+    if (Array.isArray(value)) return shown(value);
     return isError(value) ? value.message || value.name : String(value);
   } catch {
     return 'a thrown value without a message';

@@ -20,7 +20,7 @@ import {
   TXN_OPERATIONS_MAX,
   type TxnOperation,
 } from '@flotilla/protocol';
-import { deleteRangeOperation, expiryOf, type NumberOperation } from '@flotilla/protocol/internal';
+import { checkTxnTotal, deleteRangeOperation, expiryOf, type NumberOperation } from '@flotilla/protocol/internal';
 import { rangeOf } from './key-selector.js';
 import { type BytesLike, bytesOf, decimalOf } from './arguments.js';
 import {
@@ -99,25 +99,34 @@ export function rangeOperationOf(
  * The operation of a transaction.
  *
  * @param keyspace Undefined: it is not known yet
+ * @param seen Counts the operations and compares at all depths, since a nested transaction may occur many times
  * @throws {FlotillaError} InvalidArgument, LimitExceeded
  */
 export function txnOperationOf(
   spec: TxnSpec,
   keyspace?: string | number,
   depthLeft: number = TXN_OPERATIONS_MAX,
+  seen: { total: number } = { total: 0 },
 ): TxnOperation {
   if (depthLeft === 0) throw tooDeep();
   record('txn', spec);
   checkCall(spec, TXN_PARTS);
+  seen.total += (spec.compares?.length ?? 0) + (spec.success?.length ?? 0) + (spec.failure?.length ?? 0);
+  checkTxnTotal(seen.total);
   return {
     kind: 'txn',
     compares: (spec.compares ?? []).map(compareOf),
-    success: (spec.success ?? []).map((member) => memberOf(member, keyspace, depthLeft)),
-    failure: (spec.failure ?? []).map((member) => memberOf(member, keyspace, depthLeft)),
+    success: (spec.success ?? []).map((member) => memberOf(member, keyspace, depthLeft, seen)),
+    failure: (spec.failure ?? []).map((member) => memberOf(member, keyspace, depthLeft, seen)),
   };
 }
 
-function memberOf(spec: TxnOpSpec, keyspace: string | number | undefined, depthLeft: number): Operation {
+function memberOf(
+  spec: TxnOpSpec,
+  keyspace: string | number | undefined,
+  depthLeft: number,
+  seen: { total: number },
+): Operation {
   checkUnknownOptions(record('operation', spec), OPERATION_FIELDS);
   const own = (spec as { readonly options?: KeyCallOptions }).options?.keyspace;
   if (own !== undefined && keyspace !== undefined && own !== keyspace) {
@@ -139,7 +148,7 @@ function memberOf(spec: TxnOpSpec, keyspace: string | number | undefined, depthL
       checkCall(spec.options, TXN_DELETE_RULES);
       return deleteRangeOperation(rangeOf(spec.selector), spec.options);
     case 'txn':
-      return txnOperationOf(spec.txn, keyspace, depthLeft - 1);
+      return txnOperationOf(spec.txn, keyspace, depthLeft - 1, seen);
     default:
       throw badArgument(
         'operation',

@@ -1,6 +1,6 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { badArgument, FlotillaError, isRecord, shown } from '@flotilla/errors/internal';
-import type { KeyValue } from '@flotilla/protocol';
+import { badArgument, checkSizeSoFar, FlotillaError, isRecord, shown } from '@flotilla/errors/internal';
+import { type KeyValue, VALUE_BYTES_MAX } from '@flotilla/protocol';
 import { type BytesLike, losslessText } from './arguments.js';
 import { numbersIn, roundedNumbersIn } from './json-numbers.js';
 import type { StandardSchema, Verdict } from './standard-schema.js';
@@ -9,6 +9,8 @@ import type { StandardSchema, Verdict } from './standard-schema.js';
 const ISSUES_SHOWN_MAX = 3;
 /** Deeper values could overflow the stack of a writer or reader. */
 const DEPTH_MAX = 500;
+/** A schema may strip fields, so its input may be larger than a stored value. */
+const SCHEMA_INPUT_BYTES_MAX = 4 * VALUE_BYTES_MAX;
 
 /** @throws {FlotillaError} InvalidArgument */
 export function checkSchema(schema: StandardSchema<unknown, unknown> | undefined, argument: string = 'schema'): void {
@@ -19,10 +21,12 @@ export function checkSchema(schema: StandardSchema<unknown, unknown> | undefined
 /**
  * Like `JSON.stringify`, but refuses what that would drop or change.
  *
- * @param takesDates A schema decides what becomes of a date's text
- * @throws {FlotillaError} InvalidValue
+ * @param hasSchema The text goes to a schema, which decides what becomes of a date
+ * @throws {FlotillaError} InvalidValue, LimitExceeded
  */
-export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = false): string {
+export function encodeJson(key: BytesLike, root: unknown, hasSchema: boolean = false): string {
+  const bytesMax = hasSchema ? SCHEMA_INPUT_BYTES_MAX : VALUE_BYTES_MAX;
+  let bytes = 0;
   const parents: unknown[] = [];
   const path: PropertyKey[] = [];
   return JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
@@ -32,7 +36,7 @@ export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = 
     path.length = Math.max(0, parents.length - 1);
     if (parents.length > 0) path.push(Array.isArray(this) ? Number(name) : name);
     // `value` is the result of `toJSON`, which hides a Buffer or a Date.
-    const flaw = parents.includes(value) ? 'a cycle' : (flawOf(this[name], takesDates) ?? flawOf(value, takesDates));
+    const flaw = parents.includes(value) ? 'a cycle' : (flawOf(this[name], hasSchema) ?? flawOf(value, hasSchema));
     if (flaw !== undefined) throw invalidValue(key, 'was not written', [{ path, message: `JSON cannot hold ${flaw}` }]);
     if (hidesItsFields(value)) {
       const message = 'JSON would hold {} for an object without public fields: give its class a toJSON method';
@@ -41,9 +45,17 @@ export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = 
     if (path.length > DEPTH_MAX) {
       throw invalidValue(key, 'was not written', [{ message: `it is nested more than ${DEPTH_MAX} deep` }]);
     }
+    const nameBytes = parents.length === 0 || Array.isArray(this) ? 0 : name.length + '"":'.length;
+    checkSizeSoFar('the value', (bytes += nameBytes + leastBytesOf(value)), bytesMax);
     parents.push(value);
     return value;
   });
+}
+
+/** What a value takes in JSON at least, without the values in it. An array has its brackets and commas. */
+function leastBytesOf(value: unknown): number {
+  if (typeof value === 'string' || Array.isArray(value)) return value.length + 1;
+  return 1;
 }
 
 function flawOf(value: unknown, takesDates: boolean): string | undefined {

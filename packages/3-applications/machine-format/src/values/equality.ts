@@ -14,6 +14,12 @@ export function isEqual(stored: unknown, other: unknown): boolean {
       name === otherNames[at] && isEqual((stored as Fields)[name], (other as Fields)[name]);
     return names.length === otherNames.length && names.every(isSame);
   }
+  // A sparse array may be too long to list.
+  if (countOf(stored) !== countOf(other as object)) return false;
   const [items, otherItems] = [[...(stored as Iterable<unknown>)], [...(other as Iterable<unknown>)]];
-  return items.length === otherItems.length && items.every((item, at) => isEqual(item, otherItems[at]));
+  return items.every((item, at) => isEqual(item, otherItems[at]));
+}
+
+function countOf(collection: object): number {
+  return Array.isArray(collection) ? collection.length : (collection as ReadonlySet<unknown>).size;
 }

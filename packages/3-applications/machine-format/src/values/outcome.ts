@@ -1,10 +1,10 @@
 // What a command or a query returned or threw, on its way to the caller.
 import { concat, equals } from '@flotilla/bytes';
 import { decodeError, encodeError, FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { checkSize, invalidArgument, isError } from '@flotilla/errors/internal';
-import { COMMAND_ANSWER_BYTES_MAX } from '@flotilla/protocol/internal';
+import { invalidArgument, isError } from '@flotilla/errors/internal';
 import { errorOf, type ErrorParts, partsOf, publicPartsOf, thrownBy } from './user-errors.js';
 import { decodeValue, encodeValue } from './value-codec.js';
+import { RESULT_LIMIT } from './value-limits.js';
 
 /** The first byte of an outcome. Sessions store outcomes, so these are never renumbered. */
 const RETURNED = 0;
@@ -21,13 +21,13 @@ const RETURNED_NOTHING = Uint8Array.of(RETURNED, 0xf7);
 
 /** @throws {FlotillaError} InvalidArgument or LimitExceeded */
 export function returned(result: unknown): Uint8Array {
-  return result === undefined ? RETURNED_NOTHING : outcome(RETURNED, encodeValue(result, 'result'));
+  return result === undefined ? RETURNED_NOTHING : outcome(RETURNED, result, 'result');
 }
 
 /** @throws {FlotillaError} as `returned` */
 export function threw(thrown: unknown, describe: (error: Error) => ErrorParts): Uint8Array {
-  if (!isError(thrown)) return outcome(THREW_VALUE, encodeValue(thrown, 'the thrown value'));
-  return outcome(THREW_ERROR, encodeValue(describe(thrown), 'the thrown error'));
+  if (!isError(thrown)) return outcome(THREW_VALUE, thrown, 'the thrown value');
+  return outcome(THREW_ERROR, describe(thrown), 'the thrown error');
 }
 
 /**
@@ -36,7 +36,7 @@ export function threw(thrown: unknown, describe: (error: Error) => ErrorParts): 
  * @param caller The subject of the caller's token, if it has one
  */
 export function failureOutcome(error: unknown, caller?: string): Uint8Array {
-  if (isFlotillaError(error)) return outcome(REFUSED, encodeError(error));
+  if (isFlotillaError(error)) return concat([Uint8Array.of(REFUSED), encodeError(error)]);
   try {
     return threw(thrownBy(error), caller === undefined ? partsOf : publicPartsOf);
   } catch (cause) {
@@ -62,9 +62,8 @@ export function throwIfRefused(bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function outcome(kind: number, value: Uint8Array): Uint8Array {
-  checkSize('the result', value.length, COMMAND_ANSWER_BYTES_MAX);
-  return concat([Uint8Array.of(kind), value]);
+function outcome(kind: number, value: unknown, name: string): Uint8Array {
+  return concat([Uint8Array.of(kind), encodeValue(value, name, RESULT_LIMIT)]);
 }
 
 /** Returns or throws what the user's function did. */

@@ -49,14 +49,14 @@ function decodeInGeneral(bytes: Uint8Array): unknown {
 
 test('rows take the direct way, also beyond the first buffer', () => {
   const list = Array.from({ length: 3_000 }, (_, id) => ({ id, title: `Größe ${id}`, at: id + 0.1, owner: null }));
-  const bytes = encodePlain(list, () => undefined);
+  const bytes = encodePlain(list, Infinity, () => undefined);
   expect(toHex(bytes!)).toBe(toHex(encodeChecked(list)));
   expect(decodePlain(bytes!, () => [NOT_PLAIN, new Uint8Array(0)])).toEqual(list);
 });
 
 test('a list of short floats and large bytes are left to the general code, but rows with a few of those are not', () => {
   const ways = (value: unknown) => [
-    encodePlain(value, encodeChecked) !== undefined,
+    encodePlain(value, Infinity, encodeChecked) !== undefined,
     decodePlain(encodeChecked(value), decodeFirstValue) !== NOT_PLAIN,
   ];
   const halves = Array.from({ length: 100 }, (_, at) => at + 0.5);

@@ -1,6 +1,7 @@
 // Most results are lists of rows. cborg makes a token for each name and value of each row, and decodes each name
 // again. This writes and reads the same bytes directly. Whatever it does not know, it leaves to the general code.
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { NESTING_MAX } from './value-limits.js';
 
 /** The result for a value that needs the general code, which also names any mistake. */
 export const NOT_PLAIN: unique symbol = Symbol('not plain');
@@ -11,8 +12,8 @@ const GIVEN_UP = /* @__PURE__ */ new Error('not plain');
 const MAJOR = { unsigned: 0, negative: 0x20, text: 0x60, array: 0x80, map: 0xa0 };
 const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, undefined: 0xf7, float64: 0xfb };
 const DATE_TAG = 0xc1;
-/** A deeper value is left to the general code, which also finds a value that contains itself. */
-const DEPTH_MAX = 16;
+/** The general code reads a deeper value. */
+const READ_DEPTH_MAX = 16;
 /** The first byte of an item, and a count of up to eight bytes (RFC 8949, section 3). */
 const HEAD_BYTES_MAX = 9;
 /** The size of the buffer that is kept between calls. */
@@ -26,9 +27,16 @@ const FLOAT = /* @__PURE__ */ new DataView(new ArrayBuffer(8));
 /** A getter may encode another value meanwhile, so a writer takes it. */
 let spare: Uint8Array | undefined;
 
-/** @param other Checks and encodes a part that is not plain, such as a Date. Undefined if it cannot be stored */
-export function encodePlain(value: unknown, other: (part: unknown) => Uint8Array | undefined): Uint8Array | undefined {
-  const writer = new PlainWriter(spare ?? new Uint8Array(KEPT_BYTES), other);
+/**
+ * @param bytesMax Once it has written more, it leaves the value to the general code
+ * @param other Checks and encodes a part that is not plain, such as a Date. Undefined if it cannot be stored
+ */
+export function encodePlain(
+  value: unknown,
+  bytesMax: number,
+  other: (part: unknown) => Uint8Array | undefined,
+): Uint8Array | undefined {
+  const writer = new PlainWriter(spare ?? new Uint8Array(KEPT_BYTES), bytesMax, other);
   spare = undefined;
   const isPlain = writer.value(value, 0);
   if (writer.bytes.length === KEPT_BYTES) spare = writer.bytes;
@@ -38,16 +46,19 @@ export function encodePlain(value: unknown, other: (part: unknown) => Uint8Array
 class PlainWriter {
   bytes: Uint8Array;
   at = 0;
+  readonly #bytesMax: number;
   readonly #other: (part: unknown) => Uint8Array | undefined;
   #parts = 0;
   #otherParts = 0;
 
-  constructor(bytes: Uint8Array, other: (part: unknown) => Uint8Array | undefined) {
+  constructor(bytes: Uint8Array, bytesMax: number, other: (part: unknown) => Uint8Array | undefined) {
     this.bytes = bytes;
+    this.#bytesMax = bytesMax;
     this.#other = other;
   }
 
   value(value: unknown, depth: number): boolean {
+    if (this.at > this.#bytesMax) return false;
     this.#parts++;
     if (typeof value === 'string') return this.#text(value);
     if (typeof value === 'number' && Number.isSafeInteger(value) && !Object.is(value, -0))
@@ -56,10 +67,11 @@ class PlainWriter {
     if (typeof value === 'boolean') return this.#head(value ? SIMPLE.true : SIMPLE.false, 0);
     if (value === null || value === undefined) return this.#head(value === null ? SIMPLE.null : SIMPLE.undefined, 0);
     if (typeof value !== 'object') return this.#otherPart(value);
-    if (depth > DEPTH_MAX) return false;
+    if (depth >= NESTING_MAX) return false;
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Array.prototype && Array.isArray(value)) {
       const { length } = value;
+      if (length > this.#bytesMax) return false;
       this.#head(MAJOR.array, length);
       for (let at = 0; at < length; at++) if (!this.value(value[at], depth + 1)) return false;
       return true;
@@ -103,7 +115,7 @@ class PlainWriter {
       this.at = isAscii ? at + text.length : start;
       if (isAscii) return true;
     }
-    if (!text.isWellFormed()) return false;
+    if (text.length > this.#bytesMax || !text.isWellFormed()) return false;
     const encoded = utf8Encode(text);
     return this.#head(MAJOR.text, encoded.length) && this.#raw(encoded);
   }
@@ -176,7 +188,7 @@ class PlainReader {
 
   value(depth: number): unknown {
     const first = this.#bytes[this.at];
-    if (first === undefined || depth > DEPTH_MAX) throw GIVEN_UP;
+    if (first === undefined || depth > READ_DEPTH_MAX) throw GIVEN_UP;
     this.#parts++;
     const major = first & 0xe0;
     if (major === MAJOR.unsigned) return this.#count();

@@ -1,6 +1,7 @@
 // What user code throws, on its way to the caller.
-import { isError } from '@flotilla/errors/internal';
-import { encodeValue } from './value-codec.js';
+import { checkSizeSoFar, isError, isFlotillaError } from '@flotilla/errors/internal';
+import { StorableCheck } from './storable.js';
+import { ANY_VALUE_LIMIT } from './value-limits.js';
 
 /** What an error has beyond the parts that release 0.3 reads. */
 interface Origin {
@@ -39,7 +40,20 @@ export function thrownBy(error: unknown): unknown {
 
 /** The name, the message, and the fields that can be stored. Unlike a stack, they are the same on every runtime. */
 export function plainPartsOf(error: Error): ErrorParts {
-  return [error.name, `${error.message}`.toWellFormed(), Object.fromEntries(Object.entries(error).filter(isStorable))];
+  return [error.name, `${error.message}`.toWellFormed(), storableFieldsOf(error)];
+}
+
+function storableFieldsOf(error: Error): object {
+  const fields = [];
+  let allBytes = 0;
+  for (const field of Object.entries(error)) {
+    const bytes = storedBytesOf(field);
+    if (bytes === undefined) continue;
+    // Many fields may share one large value.
+    checkSizeSoFar('the thrown error', (allBytes += bytes), ANY_VALUE_LIMIT.bytesMax);
+    fields.push(field);
+  }
+  return Object.fromEntries(fields);
 }
 
 /** The plain parts, with the name of the error's class, its causes, and the place where it was thrown. */
@@ -60,7 +74,7 @@ export function publicPartsOf(error: Error): ErrorParts {
 
 function causeOf({ cause }: Error, causes: number): Origin {
   if (isError(cause)) return { causeError: partsOf(cause, causes + 1) };
-  return isStorable(cause) ? { causeValue: cause } : {};
+  return storedBytesOf(cause) === undefined ? {} : { causeValue: cause };
 }
 
 function userFramesOf({ stack }: Error): string {
@@ -74,12 +88,15 @@ function userFramesOf({ stack }: Error): string {
     .toWellFormed();
 }
 
-function isStorable(value: unknown): boolean {
+/** Undefined if a part cannot be stored. @throws {FlotillaError} LimitExceeded */
+function storedBytesOf(value: unknown): number | undefined {
+  const check = new StorableCheck();
   try {
-    encodeValue(value);
-    return true;
-  } catch {
-    return false;
+    check.value(value, ['value']);
+    return check.bytes;
+  } catch (error) {
+    if (isFlotillaError(error, 'LimitExceeded')) throw error;
+    return undefined;
   }
 }
 

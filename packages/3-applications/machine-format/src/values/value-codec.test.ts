@@ -58,7 +58,7 @@ test.each([
   ['value[0].at', 'an instance of URL', new Set([{ at: new URL('https://example.com') }])],
   ['value.stack', 'an instance of Stack', { stack: new (class Stack extends Array {})() }],
   ['value', 'a symbol as a key', { [Symbol('x')]: 1 }],
-  [`value${'.self'.repeat(12)}…`, 'contains itself', circle],
+  ['value.self', 'contains itself', circle],
 ])('%s is refused as %s', (argument, what, value) => {
   expect(() => encodeValue(value)).toThrow(
     expect.objectContaining({ code: 'InvalidArgument', details: { argument, reason: expect.stringContaining(what) } }),

@@ -1,6 +1,6 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
 import { concat, fromHex, inThisRealm, toHex } from '@flotilla/bytes/internal';
-import { malformedFrame } from '@flotilla/errors/internal';
+import { checkSize, malformedFrame } from '@flotilla/errors/internal';
 import {
   decodeFirst,
   type DecodeOptions,
@@ -13,8 +13,9 @@ import {
 } from 'cborg';
 import { mayHaveHalfPair, wtf8Decode, wtf8Encode } from './half-pairs.js';
 import { dateOf, decodePlain, encodePlain, NOT_PLAIN } from './plain-values.js';
-import { checkStorable, withoutHalfPairs } from './storable.js';
+import { StorableCheck, withoutHalfPairs } from './storable.js';
 import { kindOf } from './value-kind.js';
+import { ANY_VALUE_LIMIT, ARGUMENTS_LIMIT, type ValueLimit } from './value-limits.js';
 
 const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259, selfDescribed: 55_799 } as const;
 /** The tag `selfDescribed`, which changes no value (RFC 8949, section 3.4.6). */
@@ -82,13 +83,16 @@ function decodeBigint(content: () => unknown): bigint {
  * Encodes a value. Equal values give equal bytes on every runtime, and keys keep their order.
  *
  * @param name Begins the path in an error
- * @throws {FlotillaError} InvalidArgument if a part cannot be stored
+ * @throws {FlotillaError} InvalidArgument if a part cannot be stored; LimitExceeded
  */
-export function encodeValue(value: unknown, name: string = 'value'): Uint8Array {
-  const plain = encodePlain(value, encodeLeaf);
-  if (plain !== undefined) return plain;
-  checkStorable(value, [name]);
-  return encodeChecked(value);
+export function encodeValue(value: unknown, name: string = 'value', limit: ValueLimit = ANY_VALUE_LIMIT): Uint8Array {
+  let bytes = encodePlain(value, limit.bytesMax, encodeLeaf);
+  if (bytes === undefined) {
+    new StorableCheck(limit).value(value, [name]);
+    bytes = encodeChecked(value);
+  }
+  checkSize(limit.what, bytes.length, limit.bytesMax);
+  return bytes;
 }
 
 function encodeLeaf(part: unknown): Uint8Array | undefined {
@@ -97,13 +101,13 @@ function encodeLeaf(part: unknown): Uint8Array | undefined {
 }
 
 /**
- * Like `encodeValue`, for a member of any release. One before 0.8 would change half of a surrogate pair, so such a
+ * Encodes arguments for a member of any release. One before 0.8 would change half of a surrogate pair, so such a
  * value gets a tag that makes it refuse.
  */
 export function encodeForMember(value: unknown, name: string): Uint8Array {
-  const bytes = encodeValue(value, name);
+  const bytes = encodeValue(value, name, ARGUMENTS_LIMIT);
   try {
-    if (mayHaveHalfPair(bytes)) withoutHalfPairs(() => checkStorable(value, [name]));
+    if (mayHaveHalfPair(bytes)) withoutHalfPairs(() => new StorableCheck().value(value, [name]));
     return bytes;
   } catch {
     return concat([SELF_DESCRIBED, bytes]);

@@ -31,6 +31,11 @@ export function sizeOf(value: unknown, limit: number = Infinity): number {
   return size;
 }
 
+/** The size of a value that is not a container. Each character counts as one byte, so that no text is read. */
+export function leafSize(value: unknown): number {
+  return isObject(value) ? objectSize(value, 0) : primitiveSize(value, 0);
+}
+
 function objectSize(value: object, limit: number): number {
   let size = 1;
   switch (kindOf(value)) {

@@ -1,8 +1,6 @@
 import {
   APPEND,
   checkFieldNames,
-  checkPart,
-  checkStorable,
   copyOf,
   type Edit,
   ENTRIES,
@@ -17,6 +15,8 @@ import {
   REPLACE,
   sizeOf,
   type Splice,
+  STATE_LIMIT,
+  StorableCheck,
 } from '@flotilla/machine-format/internal';
 import type { EntriesOverlay } from './entries-overlay.js';
 import { ItemsOverlay } from './items-overlay.js';
@@ -52,6 +52,8 @@ interface EntryChanges {
 export class Comparison {
   readonly #overlays: Overlays;
   readonly #path: Path = ['state'];
+  /** One check counts all new parts, since they end up in one state. */
+  readonly #check = new StorableCheck(STATE_LIMIT);
   readonly #mayAppend: boolean;
   #growth = 0;
   #appends = false;
@@ -61,7 +63,7 @@ export class Comparison {
     this.#overlays = overlays;
   }
 
-  /** @throws {FlotillaError} InvalidArgument if a new part cannot be stored */
+  /** @throws {FlotillaError} InvalidArgument if a new part cannot be stored; LimitExceeded */
   changes(before: object, after: unknown): Changes {
     return { patch: this.#compare(before, after), growth: this.#growth, appends: this.#appends };
   }
@@ -81,7 +83,7 @@ export class Comparison {
 
   #compareWhole(before: unknown, after: unknown): Patch | undefined {
     if (isEqual(before, after)) return undefined;
-    checkStorable(after, this.#path);
+    this.#check.value(after, this.#path);
     this.#growth -= sizeOf(before);
     const taken = this.#taken(after);
     const added = this.#mayAppend ? appendedText(before, after) : undefined;
@@ -116,8 +118,8 @@ export class Comparison {
     for (const key of removed) this.#growth -= sizeOf(key) + (kind === 'set' ? 0 : sizeOf(before.get(key)));
     const added: unknown[] = [];
     for (const [key, value] of changes.added) {
-      if (kind === 'set') checkPart(this.#path, before.size - removed.length + added.length / 2, key);
-      else checkPart(this.#path, stepOf(key), value);
+      if (kind === 'set') this.#check.part(this.#path, before.size - removed.length + added.length / 2, key);
+      else this.#check.part(this.#path, stepOf(key), value);
       added.push(this.#taken(key), kind === 'set' ? undefined : this.#taken(value));
     }
     return edits.length + removed.length + added.length === 0 ? undefined : [ENTRIES, edits, removed, added];
@@ -126,6 +128,7 @@ export class Comparison {
   /** Skips what is equal at both ends, so that an insertion or a removal does not count the items that it moves. */
   #items(before: readonly unknown[], after: readonly unknown[]): Patch | undefined {
     if (before.length === after.length) return itemsPatch(this.#itemEdits(before, after.entries()), []);
+    this.#check.expectItems(after.length - before.length);
     const shorter = Math.min(before.length, after.length);
     let head = 0;
     while (head < shorter && isEqual(before[head], after[head])) head++;
@@ -167,7 +170,7 @@ export class Comparison {
 
   #splice(at: number, removed: readonly unknown[], inserted: readonly unknown[]): Splice {
     for (const item of removed) this.#growth -= sizeOf(item);
-    for (const [offset, item] of inserted.entries()) checkPart(this.#path, at + offset, item);
+    for (const [offset, item] of inserted.entries()) this.#check.part(this.#path, at + offset, item);
     return [at, removed.length, Array.from(inserted, (item) => this.#taken(item))];
   }
 }

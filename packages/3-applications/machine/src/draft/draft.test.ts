@@ -118,3 +118,27 @@ test.each<[string, (state: typeof large) => unknown]>([
 ])('%s is refused in a large state too', (message, code) => {
   expect(() => run(large, code)).toThrow(message);
 });
+
+const shared = (depth: number, inner: unknown = 1): unknown =>
+  depth === 0 ? inner : shared(depth - 1, [inner, inner]);
+
+test.for<[string, (state: Record<string, unknown>) => unknown]>([
+  ['shared objects in a new field', (state) => (state['added'] = shared(40))],
+  ['shared objects in place of a number', (state) => (state['count'] = shared(40))],
+  ['shared objects in a list', (state) => (state['list'] as unknown[]).push(shared(40))],
+  ['a sparse array in place of a list', (state) => (state['list'] = Object.assign([], { length: 2 ** 32 - 1 }))],
+  ['a sparse array in place of an item', (state) => (state['list'] = [Object.assign([], { length: 2 ** 32 - 1 }), 1])],
+  [
+    'many items that each fit',
+    (state) => {
+      const bytes = new Uint8Array(1_000_000);
+      for (let at = 0; at < 10_000; at++) state[`item${at}`] = bytes;
+    },
+  ],
+])('the changes end at the limit of a state, with %s', ([, change]) => {
+  for (const padding of ['', 'x'.repeat(5_000)]) {
+    const base = { count: 0, list: [[padding]] };
+    expect(() => run(base, (state) => void change(state))).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+    expect(base).toEqual({ count: 0, list: [[padding]] });
+  }
+});

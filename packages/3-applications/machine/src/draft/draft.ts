@@ -55,7 +55,7 @@ export class Draft implements OverlayHost {
   /**
    * What the code has changed so far. Call it inside `run`, since reading the state may need a plain copy too.
    *
-   * @throws {FlotillaError} InvalidArgument if a part cannot be stored
+   * @throws {FlotillaError} InvalidArgument if a part cannot be stored; LimitExceeded
    */
   changes(mayAppend: boolean = false): Changes {
     return new Comparison(this.#overlays, mayAppend).changes(this.#base, this.#state);

@@ -139,7 +139,7 @@ function encodedValuesOf({ name, valueOf }: Index, state: unknown): string[] {
 
 function encoded(name: string, value: unknown): string {
   const subject = `a value of the index ${name}`;
-  const parts = encodeParts(subject, value);
+  const parts = encodeParts(subject, value, VALUE_BYTES_MAX);
   if (3 * parts.length > VALUE_BYTES_MAX) checkSize(subject, utf8Encode(parts).length, VALUE_BYTES_MAX);
   return parts + VALUE_END;
 }

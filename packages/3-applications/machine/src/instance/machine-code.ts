@@ -10,6 +10,7 @@ import {
   returned,
   type ShapedState,
   sizeOf,
+  STATE_BYTES_MAX,
   type StoredOutboxItem,
   thrownBy,
 } from '@flotilla/machine-format/internal';
@@ -24,7 +25,6 @@ import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
 import { hasNewTime } from './generated-fields.js';
 import { missingParameter, type ParameterCounts, parametersOfCommand } from './parameters.js';
-import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
 type UserFunction = (this: unknown, ...args: unknown[]) => unknown;

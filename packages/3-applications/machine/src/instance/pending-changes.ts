@@ -8,6 +8,7 @@ import {
   notePatch,
   sizeOf,
   SMALL_BYTES_MAX,
+  STATE_LIMIT,
   type TimerNotes,
 } from '@flotilla/machine-format/internal';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
@@ -16,7 +17,6 @@ import { EFFECT_PREFIX, KEY_BYTES, type Outgoing } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Put } from './change-entry.js';
 import type { Run } from './machine-code.js';
-import { STATE_BYTES_MAX } from './state-limit.js';
 
 /** The patches and timers of one entry. With a reply and the head, they stay within the limit of a request. */
 export const PATCH_BYTES_MAX: number = 1_200 * 1_024;
@@ -177,7 +177,7 @@ export class PendingChanges {
     const { base, patch, deleted = base.deleted } = run;
     if (patch === undefined && base === state.current && deleted === base.deleted) return;
     const size = base.size + run.growth;
-    if (size > state.current.size) checkSize('the state of one instance', size, STATE_BYTES_MAX);
+    if (size > state.current.size) checkSize(STATE_LIMIT.what, size, STATE_LIMIT.bytesMax);
     this.appends ||= run.appends === true;
     if (base !== state.current || state.head.parts === 0 || this.fitsInHead(size)) this.patches = undefined;
     if (patch !== undefined) this.#keep(patch);

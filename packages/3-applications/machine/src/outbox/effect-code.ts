@@ -134,11 +134,7 @@ export class EffectCode {
       const machine = machines.get(address.machine) as AnyMachine;
       stored = withoutUnreadResult(stored, machine, item);
       if (!stored.isLost && stored.bytes > BELOW_LEVEL_11_BYTES_MAX && !(await this.#takesLargeResults(signal)))
-        stored = tooLarge(
-          stored.bytes,
-          BELOW_LEVEL_11_BYTES_MAX,
-          'upgrade all members, since cluster level 11 takes more',
-        );
+        stored = tooLarge(BELOW_LEVEL_11_BYTES_MAX, 'upgrade all members, since cluster level 11 takes more');
       if (stored.isLost && needsResult(machine, item)) throw resultError(stored);
     } catch (thrown) {
       if (signal.aborted || own?.isCutOffBy(thrown) === true) {

@@ -27,6 +27,8 @@ test.each([
   ['a value that throws when it is read', unreadable, [], 'InvalidArgument'],
   ['a function', () => 1, [], 'InvalidArgument'],
   ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), [], 'InvalidArgument'],
+  ['shared objects', nested(40, (inner) => [inner, inner]), [], 'LimitExceeded'],
+  ['shared objects beside a class', [new Charge(), nested(40, (inner) => [inner, inner])], [], 'LimitExceeded'],
   ['a large value', 'x'.repeat(1_050_000), [], 'LimitExceeded'],
   ['a value that is too large beside the arguments', 'x'.repeat(1_000_000), ['y'.repeat(50_000)], 'LimitExceeded'],
 ])('%s cannot reach done', (_, returned, args, code) => {

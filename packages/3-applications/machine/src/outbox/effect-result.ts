@@ -1,6 +1,7 @@
-import { isError } from '@flotilla/errors/internal';
+import { checkSizeSoFar, isError, isFlotillaError } from '@flotilla/errors/internal';
 import {
   ARGUMENT_BYTES_MAX,
+  ARGUMENTS_LIMIT,
   decodeValue,
   encodeValue,
   kindOf,
@@ -40,20 +41,27 @@ export type StoredResult = KeptResult | LostResult;
 export function storedResultOf(returned: unknown, args: readonly unknown[], takesAnyText: boolean): StoredResult {
   try {
     return takesAnyText ? storable(returned, args, false) : withoutHalfPairs(() => storable(returned, args, false));
-  } catch {
+  } catch (refusal) {
+    if (isFlotillaError(refusal, 'LimitExceeded')) return lostResultOf(refusal);
     try {
       const copy = plainCopyOf(returned, takesAnyText);
       if (copy === undefined) throw new TypeError('it has no data');
       return storable(copy, args, true);
     } catch (error) {
-      return { isLost: true, code: 'InvalidArgument', reason: `cannot be stored: ${failureOf(error).message}` };
+      return lostResultOf(error);
     }
   }
 }
 
+function lostResultOf(error: unknown): LostResult {
+  if (isFlotillaError(error, 'LimitExceeded'))
+    return tooLarge(ARGUMENT_BYTES_MAX, 'return less, or store it in pieces through this.instance');
+  return { isLost: true, code: 'InvalidArgument', reason: `cannot be stored: ${failureOf(error).message}` };
+}
+
 /** @param advice What the user can do about it */
-export function tooLarge(bytes: number, bytesMax: number, advice: string): LostResult {
-  const reason = `takes ${bytes} bytes together with the effect's arguments, and the limit is ${bytesMax}; ${advice}`;
+export function tooLarge(bytesMax: number, advice: string): LostResult {
+  const reason = `takes more than ${bytesMax} bytes together with the effect's arguments; ${advice}`;
   return { isLost: true, code: 'LimitExceeded', reason };
 }
 
@@ -93,11 +101,8 @@ function someDoneReads(
 
 /** The result is checked inside an array, as the arguments of `done` will hold it. */
 function storable(result: unknown, args: readonly unknown[], isCopy: boolean): StoredResult {
-  const encoded = encodeValue([result, ...args], 'result');
-  const bytes = encoded.length;
-  if (bytes > ARGUMENT_BYTES_MAX)
-    return tooLarge(bytes, ARGUMENT_BYTES_MAX, 'return less, or store it in pieces through this.instance');
-  return { isLost: false, result: (decodeValue(encoded) as unknown[])[0], bytes, isCopy };
+  const encoded = encodeValue([result, ...args], 'result', ARGUMENTS_LIMIT);
+  return { isLost: false, result: (decodeValue(encoded) as unknown[])[0], bytes: encoded.length, isCopy };
 }
 
 /** An instance of a class becomes what its `toJSON` returns, or its own fields. Functions and cycles are left out. */
@@ -107,7 +112,7 @@ function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
 
   function copy(value: unknown): unknown {
     // Each part takes at least a byte.
-    if (++parts > ARGUMENT_BYTES_MAX) throw new RangeError(`it has more than ${ARGUMENT_BYTES_MAX} values`);
+    checkSizeSoFar('the result', ++parts, ARGUMENT_BYTES_MAX);
     if (typeof value === 'string') return takesAnyText ? value : value.toWellFormed();
     if (typeof value === 'function' || typeof value === 'symbol' || ancestors.has(value)) return undefined;
     if (typeof value !== 'object' || value === null) return value;

@@ -20,6 +20,7 @@ import {
   OUTBOX_PREFIX,
   type OutboxItem,
   type StoredOutboxItem,
+  type ValueLimit,
 } from '@flotilla/machine-format/internal';
 import type { EffectOptions, Receiver } from '../contexts.js';
 import type { AnyMachine } from '../define-machine.js';
@@ -27,7 +28,7 @@ import type { Put } from '../instance/change-entry.js';
 import { argumentsTaken, parametersOfCommand, parametersOfEffect } from '../instance/parameters.js';
 
 /** The arguments of one item. */
-const ITEM_BYTES_MAX = 128 * 1_024;
+const ITEM_LIMIT: ValueLimit = { what: 'the arguments of an effect or a message', bytesMax: 128 * 1_024 };
 /** What one command may add. With its timers, it leaves room in the entry for a part of the state and of the reply. */
 const COMMAND_BYTES_MAX = 256 * 1_024;
 /** What an item takes beside its value, roughly. */
@@ -142,8 +143,7 @@ export class Outgoing {
     for (const option of ['done', 'failed'] as const) {
       if (item[option] !== undefined) checkName(option, item[option], this.#machine.commands);
     }
-    const args = encodeValue(item.args, 'arguments');
-    checkSize('the arguments of an effect or a message', args.length, ITEM_BYTES_MAX);
+    const args = encodeValue(item.args, 'arguments', ITEM_LIMIT);
     const { post, now, trace } = this.#parts;
     const isHeard = (item.done ?? item.failed) !== undefined;
     const added = {

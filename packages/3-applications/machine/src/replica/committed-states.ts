@@ -6,11 +6,11 @@ import {
   loadState,
   type ShapedState,
   SMALL_BYTES_MAX,
+  STATE_BYTES_MAX,
   type Steps,
 } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import { STATE_BYTES_MAX } from '../instance/state-limit.js';
 
 /** Commands change their copy ahead of the log, so queries may need one of their own. */
 type User = 'commands' | 'queries';

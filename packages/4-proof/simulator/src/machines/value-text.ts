@@ -5,8 +5,12 @@ const CHARACTERS_MAX = 400;
 
 /** A value of the user on one line, as it would be written in code. Long ones are cut. */
 export function valueText(value: unknown): string {
-  const text = written(value, 0);
-  return text.length > CHARACTERS_MAX ? `${text.slice(0, CHARACTERS_MAX)}…` : text;
+  let text = '';
+  for (const piece of piecesOf(value, 0)) {
+    text += piece;
+    if (text.length > CHARACTERS_MAX) return `${text.slice(0, CHARACTERS_MAX)}…`;
+  }
+  return text;
 }
 
 /** The message of anything that was thrown. */
@@ -18,20 +22,39 @@ export function messageOf(error: unknown): string {
 /** Deeper values are left out, which also ends cycles. */
 const DEPTH_MAX = 6;
 
-function written(value: unknown, depth: number): string {
+/** Yields the text in pieces, so that nothing is read beyond the cut. */
+function* piecesOf(value: unknown, depth: number): Iterable<string> {
+  if (typeof value !== 'object' || value === null) return yield primitiveText(value);
+  if (isBytes(value)) return yield bytesText(value);
+  if (value instanceof Date) return yield `Date(${value.toJSON()})`;
+  if (depth > DEPTH_MAX) return yield '…';
+  const inner = (each: unknown): Iterable<string> => piecesOf(each, depth + 1);
+  if (Array.isArray(value)) return yield* listed('[', value, inner, ']');
+  if (value instanceof Set) return yield* listed('Set {', value, inner, '}');
+  if (value instanceof Map) return yield* listed('Map {', value, (pair) => listed('', pair, inner, '', ' => '), '}');
+  yield* listed('{', Object.entries(value), ([name, each]) => listed(`${name}: `, [each], inner, ''), '}');
+}
+
+function* listed<Item>(
+  open: string,
+  items: Iterable<Item>,
+  piecesOfItem: (item: Item) => Iterable<string>,
+  close: string,
+  separator: string = ', ',
+): Iterable<string> {
+  yield open;
+  let count = 0;
+  for (const item of items) {
+    if (count++ > 0) yield separator;
+    yield* piecesOfItem(item);
+  }
+  yield close;
+}
+
+function primitiveText(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
-  if (typeof value === 'function') return 'a function';
-  if (typeof value !== 'object' || value === null) return String(value);
-  if (isBytes(value)) return bytesText(value);
-  if (value instanceof Date) return `Date(${value.toJSON()})`;
-  if (depth > DEPTH_MAX) return '…';
-  const inner = (each: unknown): string => written(each, depth + 1);
-  if (Array.isArray(value)) return `[${value.map(inner).join(', ')}]`;
-  if (value instanceof Set) return `Set {${[...value].map(inner).join(', ')}}`;
-  if (value instanceof Map) return `Map {${[...value].map((pair) => pair.map(inner).join(' => ')).join(', ')}}`;
-  const fields = Object.entries(value).map(([name, each]) => `${name}: ${inner(each)}`);
-  return `{${fields.join(', ')}}`;
+  return typeof value === 'function' ? 'a function' : String(value);
 }
 
 /** Printable ASCII is shown as text. */

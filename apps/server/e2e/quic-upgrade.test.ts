@@ -7,8 +7,9 @@ import { CountingLoad } from './harness/counters.js';
 import { run } from './harness/program.js';
 import { buildRelease, hasCommit } from './harness/releases.js';
 
-/** The last release, and the first with today's format of the transport. */
+/** The last releases, and the first with today's format of the transport. */
 const RELEASES = [
+  { version: '0.11.0', commit: 'd9453e3f' },
   { version: '0.10.0', commit: 'bf4274ba' },
   { version: '0.5.0', commit: '2df2352c' },
 ];

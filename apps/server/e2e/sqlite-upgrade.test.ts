@@ -7,6 +7,7 @@ import { buildLibrary, hasCommit } from './harness/releases.js';
 
 /** The latest first. While a member of 0.6 is left, the others write only what it can apply. */
 const RELEASES = [
+  { version: '0.11.0', commit: 'd9453e3f', refusesAnalyze: false },
   { version: '0.10.0', commit: 'bf4274ba', refusesAnalyze: false },
   { version: '0.9.0', commit: '19763389', refusesAnalyze: false },
   { version: '0.8.0', commit: '6a189e3f', refusesAnalyze: false },

@@ -10,6 +10,7 @@ import { step } from './harness/step.js';
 
 /** Earlier releases, the latest first, with the cluster level that their servers report. 0.1.0 knows no levels. */
 const RELEASES = [
+  { version: '0.11.0', commit: 'd9453e3f', level: 11 },
   { version: '0.10.0', commit: 'bf4274ba', level: 10 },
   { version: '0.9.0', commit: '19763389', level: 9 },
   { version: '0.8.0', commit: '6a189e3f', level: 8 },

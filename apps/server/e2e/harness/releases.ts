@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, symlinkSync, mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, realpathSync, symlinkSync, mkdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { repository } from '@flotilla/fleet';
 import { build } from 'esbuild';
 
@@ -19,21 +19,23 @@ export function hasCommit(commit: string): boolean {
  * installed here.
  */
 export async function buildRelease(commit: string, folder: string): Promise<string> {
-  await bundle(commit, folder, 'apps/server/src/main.ts', join(folder, 'apps/server/dist/main.js'));
+  unpack(commit, folder);
+  await bundle(folder, join(folder, 'apps/server/src/main.ts'), join(folder, 'apps/server/dist/main.js'));
   return join(folder, 'apps/server/bin/flotilla.js');
 }
 
 /** Like `buildRelease`, for the module that programs import as `flotilla`, or for another entry point of it. */
 export async function buildLibrary(commit: string, folder: string, entry = 'index'): Promise<string> {
-  const library = join(folder, `packages/flotilla/dist/${entry}.js`);
-  await bundle(commit, folder, `packages/flotilla/src/${entry}.ts`, library);
+  unpack(commit, folder);
+  const flotilla = realpathSync(join(folder, 'node_modules/@flotilla/flotilla'));
+  const library = join(flotilla, `dist/${entry}.js`);
+  await bundle(folder, join(flotilla, `src/${entry}.ts`), library);
   return library;
 }
 
-async function bundle(commit: string, folder: string, entry: string, outfile: string): Promise<void> {
-  if (!existsSync(join(folder, 'node_modules'))) unpack(commit, folder);
+async function bundle(folder: string, entry: string, outfile: string): Promise<void> {
   await build({
-    entryPoints: [join(folder, entry)],
+    entryPoints: [entry],
     outfile,
     bundle: true,
     format: 'esm',
@@ -44,16 +46,17 @@ async function bundle(commit: string, folder: string, entry: string, outfile: st
   });
 }
 
-/** The releases up to 0.10 have their packages directly in `packages`, without families. */
+/** Does nothing if the folder has the release already. */
 function unpack(commit: string, folder: string): void {
+  if (existsSync(join(folder, 'node_modules'))) return;
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
   const sources = execFileSync('git', ['archive', commit, 'packages', 'apps/server', 'tsconfig.base.json'], {
     cwd: repository,
     maxBuffer: 2 ** 30,
   });
   execFileSync('tar', ['-x', '-C', folder], { input: sources });
-  for (const name of readdirSync(join(folder, 'packages'))) {
-    symlinkSync(join(folder, 'packages', name), join(folder, 'node_modules', '@flotilla', name), 'junction');
+  for (const path of packagesIn(join(folder, 'packages'))) {
+    symlinkSync(path, join(folder, 'node_modules', '@flotilla', basename(path)), 'junction');
   }
   const installed = join(repository, 'node_modules');
   for (const name of dependencies(folder)) {
@@ -63,12 +66,17 @@ function unpack(commit: string, folder: string): void {
   }
 }
 
+/** The folders of all packages below a folder. From release 0.11, they lie in families. */
+function packagesIn(folder: string): string[] {
+  if (existsSync(join(folder, 'package.json'))) return [folder];
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .flatMap(({ name }) => packagesIn(join(folder, name)));
+}
+
 /** The third-party dependencies of the release's packages. */
 function dependencies(folder: string): string[] {
-  const packages = readdirSync(join(folder, 'packages'), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => join(folder, 'packages', name));
-  const names = [...packages, join(folder, 'apps/server')].flatMap((path) => {
+  const names = [...packagesIn(join(folder, 'packages')), join(folder, 'apps/server')].flatMap((path) => {
     const manifest = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')) as Manifest;
     return Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies, ...manifest.optionalDependencies });
   });

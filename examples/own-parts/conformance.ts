@@ -66,7 +66,9 @@ async function silentServer() {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
     address: `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    close: async () => void (await once(server.close(), 'close')),
+    close: async () => {
+      await once(server.close(), 'close');
+    },
   };
 }
 

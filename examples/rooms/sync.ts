@@ -78,7 +78,9 @@ export class DocumentSync {
   async #readNext(): Promise<void> {
     const { signal } = (this.#following = new AbortController());
     const args = [this.#progress, bytesOf(this.#pieces)] as const;
-    const onConnection = (isConnected: boolean): void => void (signal.aborted || this.#noteConnection(isConnected));
+    const onConnection = (isConnected: boolean): void => {
+      if (!signal.aborted) this.#noteConnection(isConnected);
+    };
     this.#noteConnection(false);
     try {
       for await (const pieces of this.#documents.follow(this.#key, { query: 'after', args, signal, onConnection })) {

@@ -33,7 +33,9 @@ test.for([
   const [port] = await freePorts(7);
   const args = ['--import', join(folder.path, 'preload.mjs'), join(import.meta.dirname, 'serve.ts'), `--port=${port}`];
   const example = new Subprocess(process.execPath, args);
-  onTestFinished(async () => void (await example.end('SIGTERM')));
+  onTestFinished(async () => {
+    await example.end('SIGTERM');
+  });
   const url = await example.until('the page is served', () => /http:\S+/.exec(example.stdout)?.[0]);
   await using browser = await chromium.launch();
   const page = await browser.open(url);

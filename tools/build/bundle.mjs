@@ -88,7 +88,7 @@ async function bundleDeclarations() {
   await using bundle = await rolldown({
     input: entries('.d.ts'),
     checks: { bundlerTimings: false },
-    plugins: [dts({ dtsInput: true, generator: 'oxc', tsconfig: false })],
+    plugins: [dts({ dtsOnly: true, generator: 'oxc', tsconfig: false })],
   });
   for (const extension of ['ts', 'cts']) {
     await bundle.write({

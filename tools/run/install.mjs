@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The Node 24 that the repository installs. */
+/** The Node 26 that the repository installs. */
 export const nodePath = join(root, 'node_modules/node/bin', process.platform === 'win32' ? 'node.exe' : 'node');
 
 const stampFile = join(root, 'node_modules', '.flotilla-installed');
@@ -33,9 +33,9 @@ if (installed !== stamp) {
   const version = existsSync(nodePath)
     ? execFileSync(nodePath, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim()
     : 'none';
-  if (!version.startsWith('24.')) {
+  if (!version.startsWith('26.')) {
     process.stderr.write(
-      `flotilla: expected Node 24 in node_modules, found ${version}. Install scripts may be disabled: see npm config get ignore-scripts\n`,
+      `flotilla: expected Node 26 in node_modules, found ${version}. Install scripts may be disabled: see npm config get ignore-scripts\n`,
     );
     process.exit(1);
   }

@@ -1,6 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, inject, test } from 'vitest';
 
-test('property tests use the seed of the run', () => {
-  expect(fc.sample(fc.integer(), 20)).toEqual(fc.sample(fc.integer(), { numRuns: 20, seed: inject('seed') }));
+test('property tests use the seed of the run', async () => {
+  expect(await fc.sample(fc.integer(), { numRuns: 20 })).toEqual(
+    await fc.sample(fc.integer(), { numRuns: 20, seed: inject('seed') }),
+  );
 });

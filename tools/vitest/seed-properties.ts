@@ -1,5 +1,5 @@
 // Runs before each test file, so that a commit always tries the same values.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inject } from 'vitest';
 
 declare module 'vitest' {

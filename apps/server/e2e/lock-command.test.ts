@@ -100,7 +100,10 @@ class Desk {
     const args = ['-qc', 'exec bash --norc -i', '/dev/null'];
     const child = spawn('script', args, { cwd: this.path, env, stdio: ['pipe', 'ignore', 'ignore'] });
     const ended = once(child, 'exit');
-    onTestFinished(async () => void (child.kill('SIGKILL'), await ended));
+    onTestFinished(async () => {
+      child.kill('SIGKILL');
+      await ended;
+    });
     return (keys) => void child.stdin.write(keys);
   }
 }

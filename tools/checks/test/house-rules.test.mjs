@@ -55,6 +55,7 @@ test.each([
 });
 
 test.each([
+  ['forgets to await a property, which would then never fail', /(?<!await )\bfc\.assert\(/],
   ['is retried', /^\s*(describe|test)\b.*\{.*\bretry: \d/],
   ['mocks a module, which its worker may have loaded for another file', /\bvi\.(mock|doMock)\(/],
 ])('no test %s', (_, pattern) => {

@@ -35,8 +35,9 @@ export class SlowDisk {
           path,
           size: () => file.size(),
           readAt: (position, target) => file.readAt(position, target),
-          writeAt: async (position, bytes) =>
-            void (await Promise.all([file.writeAt(position, bytes), this.#turn(bytes)])),
+          writeAt: async (position, bytes) => {
+            await Promise.all([file.writeAt(position, bytes), this.#turn(bytes)]);
+          },
           sync: () => Promise.resolve(),
           close: () => file.close(),
           [Symbol.asyncDispose]: () => file.close(),

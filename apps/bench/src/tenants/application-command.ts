@@ -81,5 +81,10 @@ async function membersOn(runtime: RuntimeName, folder: string): Promise<Members>
       member.call('start', { listen: seeds[at] as string, seeds, folder: join(folder, `${runtime}-${at}`) }),
     ),
   );
-  return { all, [Symbol.asyncDispose]: async () => void (await Promise.all(all.map((member) => member.kill()))) };
+  return {
+    all,
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all(all.map((member) => member.kill()));
+    },
+  };
 }

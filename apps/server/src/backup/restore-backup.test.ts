@@ -147,10 +147,9 @@ describe('restoring', () => {
   });
 
   test('named keyspaces are kept, but not the rest of one that was being dropped', async () => {
-    const [directory, kept, dropped] = [DIRECTORY_KEYSPACE, namedKeyspace(1, 1), namedKeyspace(1, 2)].map(
-      keyspacePrefix,
-    );
-    const keys = [`${directory}name`, kept!, `${kept}key`, `${dropped}key`];
+    const directory = keyspacePrefix(DIRECTORY_KEYSPACE);
+    const [kept, dropped] = [keyspacePrefix(namedKeyspace(1, 1)), keyspacePrefix(namedKeyspace(1, 2))];
+    const keys = [`${directory}name`, kept, `${kept}key`, `${dropped}key`];
     const { content, servers } = await restore(backupOf(Object.fromEntries(keys.map((key) => [key, undefined]))));
     const store = await recovered(servers[0]!.dataFolder);
     expect(content.needsLevel3).toBe(true);

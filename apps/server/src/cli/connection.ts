@@ -26,7 +26,9 @@ export async function withClient<T>(
 ): Promise<T> {
   return await withTransports(options, async (how) => {
     // With --json, standard error carries only the error object.
-    const notify = (notice: string): void => void (options.json === true || process.stderr.write(notice));
+    const notify = (notice: string): void => {
+      if (options.json !== true) process.stderr.write(notice);
+    };
     await using client = await connect(how, options.timeoutMs, notify).catch((error: unknown) => {
       throw nothingApplied(error);
     });

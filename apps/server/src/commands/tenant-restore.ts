@@ -83,7 +83,9 @@ async function restore(
   if (plan.keys.length + plan.restoredBefore === 0)
     throw new NotFound(`${backup.name} has none of these tenants; see flotilla backup extract`);
 
-  const say = (text: string): void => void (options.json === true || errorLine(text));
+  const say = (text: string): void => {
+    if (options.json !== true) errorLine(text);
+  };
   for (const text of planLines(plan, continued)) say(`flotilla: ${text}`);
   warnOfMigrations(plan.migrations);
   const question = `Restore ${tenantsText(plan.keys.length)} of ${database}${byPointText(from) || ` as of ${timeText(timeMs)}`}?`;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonField, textOf } from './bytes-text.js';
 
@@ -31,9 +31,9 @@ test('a byte order mark is part of the text', () => {
   expect(jsonField('key', bytes('\uFEFFa'))).toEqual({ key: '\uFEFFa' });
 });
 
-test('any bytes are printed on one line, and can be decoded from it', () => {
+test('any bytes are printed on one line, and can be decoded from it', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'ab"\\\n\t\u001B\u0085\uFEFFé🚢') }).map(bytes);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 20 }), text), (value) => {
       const shown = textOf(value);
       expect(shown).not.toMatch(/[\n\r\t]/);

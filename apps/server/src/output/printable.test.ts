@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { createLogger, printable, printableJson } from '@flotilla/node/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { reportError } from '../errors/report-error.js';
 import { linesOf } from './bytes-text.js';
@@ -8,13 +8,13 @@ import { linesOf } from './bytes-text.js';
 const EVIL = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';
 const OBEYED = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/u;
 
-test('no text keeps a control character, and JSON keeps its value', () => {
+test('no text keeps a control character, and JSON keeps its value', async () => {
   const unit = fc.oneof(
     fc.integer({ min: 0, max: 0xff }),
     fc.integer({ min: 0x2000, max: 0x206f }),
     fc.constant(0x61c),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: unit.map((code) => String.fromCharCode(code)) }), (text) => {
       expect(printable(text) + printableJson({ [text]: text })).not.toMatch(OBEYED);
       expect(JSON.parse(printableJson([text]))).toEqual([text]);

@@ -69,8 +69,12 @@ export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft
 export function progressCounter(isWanted: boolean): Disposable & { show(text: string): void; clear(): void } {
   const { isTTY } = process.stderr;
   let shownAt = performance.now();
-  const write = (text: string): void => void (isWanted && process.stderr.write(text));
-  const clear = (): void => void (isTTY && write(CLEAR_LINE));
+  const write = (text: string): void => {
+    if (isWanted) process.stderr.write(text);
+  };
+  const clear = (): void => {
+    if (isTTY) write(CLEAR_LINE);
+  };
   return {
     clear,
     show: (text) => {

@@ -1,5 +1,5 @@
 import { numberRanges } from '@flotilla/node/internal/health';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { table } from './table.js';
 
@@ -32,9 +32,9 @@ test('an address stays whole while other cells can break at spaces', () => {
   expect(table(['ADDRESS', 'STATE'], [[address, 'a learner that never gets a vote']])).toContain(address);
 });
 
-test('any text of short words fits 80 columns', () => {
+test('any text of short words fits 80 columns', async () => {
   const cell = fc.string({ unit: fc.constantFrom('a ', 'bb-b ', ' '), maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(cell, cell, cell), { minLength: 1, maxLength: 4 }), (rows) => {
       expect(widest(table(['ONE', 'TWO', 'THREE'], rows))).toBeLessThanOrEqual(80);
     }),

@@ -9,8 +9,8 @@ test('the Node of this repository knows the flags that a server sets', () => {
 });
 
 test("no flag is set on another runtime, or against the user's choice", () => {
-  const onDeno = { node: '24.2.0', deno: '2.5.0' };
+  const onDeno = { node: '26.2.0', deno: '2.5.0' };
   expect(earlyOptimisationFlags({ node: '99.0.0' }, [])).toEqual([]);
   expect(earlyOptimisationFlags(onDeno, [])).toEqual([]);
-  expect(earlyOptimisationFlags({ node: '24.2.0' }, ['--invocation_count_for_maglev=500'])).toEqual([]);
+  expect(earlyOptimisationFlags({ node: '26.2.0' }, ['--invocation_count_for_maglev=500'])).toEqual([]);
 });

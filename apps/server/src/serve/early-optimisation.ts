@@ -6,7 +6,7 @@ import v8 from 'node:v8';
  */
 const FLAGS = ['--invocation-count-for-turbofan=500'];
 /** The flags are not part of Node's interface, and V8 prints an error for one that it does not know. */
-const CHECKED_NODE_VERSIONS = ['24'];
+const CHECKED_NODE_VERSIONS = ['26'];
 const USER_FLAG = /invocation[-_]count|jitless/;
 
 /** The flags for a process. None on other versions, on Deno, or if the user has made a choice. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, type Codec, MalformedBytes, utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { foundCluster, foundingGroups } from '../src/control-plane/bootstrap/founding.js';
 import { JOIN } from '../src/control-plane/bootstrap/join-request.js';
@@ -83,16 +83,16 @@ function encoded<T>(codec: Codec<T>, value: NoInfer<T>): Uint8Array {
 }
 
 /** Checks that the value encodes to exactly these bytes, and that its decoder survives their mutations. */
-function pinned<T>(codec: Codec<T>, value: NoInfer<T>, bytes: readonly number[]): void {
+async function pinned<T>(codec: Codec<T>, value: NoInfer<T>, bytes: readonly number[]): Promise<void> {
   expect([...encoded(codec, value)]).toEqual(bytes);
   expect(codec.read(new ByteReader(Uint8Array.from(bytes)))).toEqual(value);
-  survives(codec, value);
+  await survives(codec, value);
 }
 
-function survives<T>(codec: Codec<T>, value: NoInfer<T>): void {
+async function survives<T>(codec: Codec<T>, value: NoInfer<T>): Promise<void> {
   const bytes = encoded(codec, value);
   let refusals = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (list) => {
       const decode = (): void => {
         const reader = new ByteReader(changed(bytes, list));
@@ -107,45 +107,50 @@ function survives<T>(codec: Codec<T>, value: NoInfer<T>): void {
 }
 
 describe('malformed requests between nodes', () => {
-  test('join requests', () => {
-    survives(JOIN.question, { node, learnerOf: [1, 2] });
-    survives(JOIN.answer, { node: 3, metadata });
+  test('join requests', async () => {
+    await survives(JOIN.question, { node, learnerOf: [1, 2] });
+    await survives(JOIN.answer, { node: 3, metadata });
   });
-  test('requests to group 0', () => {
-    survives(METADATA_PROPOSE.question, utf8Encode('command'));
-    survives(METADATA_PROPOSE.answer, { index: 3, term: 2, result: utf8Encode('result') });
-    survives(METADATA_PULL.answer, metadata);
-    survives(LEADER_ANNOUNCEMENT.question, [
+  test('requests to group 0', async () => {
+    await survives(METADATA_PROPOSE.question, utf8Encode('command'));
+    await survives(METADATA_PROPOSE.answer, { index: 3, term: 2, result: utf8Encode('result') });
+    await survives(METADATA_PULL.answer, metadata);
+    await survives(LEADER_ANNOUNCEMENT.question, [
       { group: 1, term: 3 },
       { group: 2, term: 2 ** 40 },
     ]);
   });
-  test('membership requests', () => {
-    survives(CHANGE_MEMBERSHIP.question, { group: 1, incarnation: 5, change: 'remove', node: 3 });
-    survives(CHANGE_MEMBERSHIP.answer, { confIndex: 9, voters: [1, 2, 3], learners: [4] });
-    survives(OPEN_REPLICA.question, { group: 1, incarnation: 5, voters: [1], learners: [2], metadataIndex: 7 });
-    survives(TRANSFER.question, { group: 1, to: 3 });
-    survives(MEMBER_COMMAND.question, { kind: 'replace', node: 1, replacement: 4 });
-    survives(MEMBER_COMMAND.question, { kind: 'pin', node: 1, add: ['ab'.repeat(32)], remove: ['cd'.repeat(32)] });
-    survives(MEMBER_COMMAND.answer, { node: 4, index: 10 });
+  test('membership requests', async () => {
+    await survives(CHANGE_MEMBERSHIP.question, { group: 1, incarnation: 5, change: 'remove', node: 3 });
+    await survives(CHANGE_MEMBERSHIP.answer, { confIndex: 9, voters: [1, 2, 3], learners: [4] });
+    await survives(OPEN_REPLICA.question, { group: 1, incarnation: 5, voters: [1], learners: [2], metadataIndex: 7 });
+    await survives(TRANSFER.question, { group: 1, to: 3 });
+    await survives(MEMBER_COMMAND.question, { kind: 'replace', node: 1, replacement: 4 });
+    await survives(MEMBER_COMMAND.question, {
+      kind: 'pin',
+      node: 1,
+      add: ['ab'.repeat(32)],
+      remove: ['cd'.repeat(32)],
+    });
+    await survives(MEMBER_COMMAND.answer, { node: 4, index: 10 });
   });
-  test('replica surveys', () => {
+  test('replica surveys', async () => {
     const log = { term: 9, lastTerm: 8, lastIndex: 300, commitIndex: 7, appliedIndex: 6 };
     const replica = { group: 1, node: 2, ...log, voters: [2, 3], votersOutgoing: [4], released: [5] };
     expect(REPLICA_SURVEY.id).toBe(19);
-    pinned(REPLICA_SURVEY.question, [1, 5], [2, 1, 5]);
-    pinned(REPLICA_SURVEY.answer, [replica], [1, 1, 2, 9, 8, 0xac, 2, 7, 6, 2, 2, 3, 1, 4, 1, 5]);
+    await pinned(REPLICA_SURVEY.question, [1, 5], [2, 1, 5]);
+    await pinned(REPLICA_SURVEY.answer, [replica], [1, 1, 2, 9, 8, 0xac, 2, 7, 6, 2, 2, 3, 1, 4, 1, 5]);
   });
-  test('load and memory reports', () => {
+  test('load and memory reports', async () => {
     const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
     const groups = [{ group: 2, canFork: true, isShortOfMemory: false, writes: 3, reads: 4, bytes: 5 }];
     expect(NODE_LOAD_WITH_MEMORY.id).toBe(20);
-    survives(NODE_LOAD_WITH_MEMORY.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
+    await survives(NODE_LOAD_WITH_MEMORY.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
   });
-  test('vShard size reports', () => {
+  test('vShard size reports', async () => {
     expect(VSHARD_SIZES.id).toBe(21);
-    pinned(VSHARD_SIZES.question, 300, [0xac, 2]);
-    pinned(VSHARD_SIZES.answer, [300, 0, 7, 7], [4, 0xac, 2, 0, 7, 7]);
+    await pinned(VSHARD_SIZES.question, 300, [0xac, 2]);
+    await pinned(VSHARD_SIZES.answer, [300, 0, 7, 7], [4, 0xac, 2, 0, 7, 7]);
   });
 });
 
@@ -153,11 +158,11 @@ describe('malformed stored data', () => {
   test.each([
     { name: 'without', repairs: [] },
     { name: 'with', repairs: [{ group: 1, node: 1, learners: [3], source: 'parent' as const, index: 8, term: 9 }] },
-  ])('the state, entries and results of group 0 ($name repairs)', ({ repairs }) => {
+  ])('the state, entries and results of group 0 ($name repairs)', async ({ repairs }) => {
     const state = encodeMetadataState({ ...metadata, repairs });
     const admission = encodeMetadataEntry({ kind: 'admit-empty', request: node });
     const result = encodeMetadataResult({ node: 3, value: utf8Encode('value') });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, (list) => {
         isRefused(() => decodeMetadataState(changed(state, list)));
         isRefused(() => decodeMetadataEntry(changed(admission, list)));
@@ -184,7 +189,7 @@ describe('malformed stored data', () => {
     await catalog.saveMembership({ clusterId: 'cd'.repeat(16), nodeId: 5, clusterEpoch: 2, groups, metadata });
     const good = new Map(values);
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...good.keys()), changes, async (name, list) => {
+      fc.property(fc.constantFrom(...good.keys()), changes, async (name, list) => {
         values.set(name, changed(good.get(name) ?? new Uint8Array(0), list));
         await catalog.load().catch((error: unknown) => {
           expect(isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'IncompatibleVersion')).toBe(true);

@@ -31,7 +31,12 @@ class AheadMachine extends RecordingMachine {
   override snapshot(): PinnedSnapshot {
     this.snapshots++;
     this.pins++;
-    return { ...super.snapshot(), release: () => void this.pins-- };
+    return {
+      ...super.snapshot(),
+      release: () => {
+        this.pins--;
+      },
+    };
   }
 }
 

@@ -1,5 +1,5 @@
 // Clients of ALPN h3 that write garbage, over real QUIC: a listener of pages goes on serving the others.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, listen } from '../src/index.js';
 import type { NativeSession } from '../src/native/native-session.js';
@@ -26,7 +26,7 @@ export function hostileHttp3Tests(): void {
     await session.ready;
 
     const garbage = fc.uint8Array({ minLength: 1, maxLength: 60 });
-    const attacks = fc.sample(fc.tuple(garbage, garbage, garbage), { numRuns: 30, seed: 9114 });
+    const attacks = await fc.sample(fc.tuple(garbage, garbage, garbage), { numRuns: 30, seed: 9114 });
     for (const bytes of attacks) await attack(port, authority.cert, bytes);
 
     const { readable, writable } = await session.createBidirectionalStream();

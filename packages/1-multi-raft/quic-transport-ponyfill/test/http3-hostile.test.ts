@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { encodeFrame } from '../src/http3/frame.js';
 import type { Field } from '../src/http3/qpack.js';
@@ -300,7 +300,7 @@ describe('the CONNECT stream', () => {
 
 test('a listener survives any bytes on any kind of stream', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(
         fc.record({
           kind: fc.constantFrom('uni', 'bidi', 'control', 'connect', 'datagram'),

@@ -56,10 +56,8 @@ async function make(
     return { session, peerEnded: () => remote.ended, ...(kill === undefined ? {} : { kill }) };
   }
   const listener = stack.use(await listen(listenOptions));
-  const [remote, session] = await Promise.all([
-    peer.dial(await through(listener.address.port), connectOptions),
-    first(listener),
-  ]);
+  const port = await through(listener.address.port);
+  const [remote, session] = await Promise.all([peer.dial(port, connectOptions), first(listener)]);
   stack.defer(() => remote.release());
   return { session, peerEnded: () => remote.ended, ...(kill === undefined ? {} : { kill }) };
 }

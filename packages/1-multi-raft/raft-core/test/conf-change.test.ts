@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   ConfChangeTransition,
@@ -50,8 +50,8 @@ function touchesEachNodeOnce(list: readonly ConfChangeSingle[]): boolean {
 }
 
 describe('changes of membership', () => {
-  test('a list of changes ends in the same configuration by the simple path and by the joint path', () => {
-    fc.assert(
+  test('a list of changes ends in the same configuration by the simple path and by the joint path', async () => {
+    await fc.assert(
       fc.property(setup, changes, (before, list) => {
         fc.pre(touchesEachNodeOnce(list));
         const simple = trackerOf(before);
@@ -73,8 +73,8 @@ describe('changes of membership', () => {
     );
   });
 
-  test('also when a list names nodes again and again: the same voters and learners', () => {
-    fc.assert(
+  test('also when a list names nodes again and again: the same voters and learners', async () => {
+    await fc.assert(
       fc.property(setup, changes, (before, list) => {
         const simple = trackerOf(before);
         for (const one of list) {
@@ -92,8 +92,8 @@ describe('changes of membership', () => {
     );
   });
 
-  test('a result keeps the invariants of a configuration', () => {
-    fc.assert(
+  test('a result keeps the invariants of a configuration', async () => {
+    await fc.assert(
       fc.property(setup, changes, fc.boolean(), (before, list, autoLeave) => {
         const result = new Changer(trackerOf(before), LAST_INDEX).enterJoint(autoLeave, list);
         if (!result.ok) return;
@@ -111,8 +111,8 @@ describe('changes of membership', () => {
     );
   });
 
-  test('a refused change or a dry run modifies nothing', () => {
-    fc.assert(
+  test('a refused change or a dry run modifies nothing', async () => {
+    await fc.assert(
       fc.property(setup, changes, (before, list) => {
         const tracker = trackerOf(before);
         const state = stateOf(tracker);
@@ -125,8 +125,8 @@ describe('changes of membership', () => {
     );
   });
 
-  test('the simple path changes at most one voter (thesis, section 4.1)', () => {
-    fc.assert(
+  test('the simple path changes at most one voter (thesis, section 4.1)', async () => {
+    await fc.assert(
       fc.property(setup, changes, (before, list) => {
         const tracker = trackerOf(before);
         const result = new Changer(tracker, LAST_INDEX).simple(list);
@@ -146,8 +146,8 @@ describe('the encoding of a configuration change', () => {
   const anyType = fc.constantFrom(...Object.values(ConfChangeType));
   const context = fc.uint8Array({ maxLength: 20 });
 
-  test('a single change survives a round trip', () => {
-    fc.assert(
+  test('a single change survives a round trip', async () => {
+    await fc.assert(
       fc.property(anyType, anyId, context, (type, id, carried) => {
         const written = { kind: 'v1', type, nodeId: id, context: carried } as const;
         expect(decodeConfChange(encodeConfChange(written))).toEqual(written);
@@ -155,8 +155,8 @@ describe('the encoding of a configuration change', () => {
     );
   });
 
-  test('a change of several nodes survives a round trip', () => {
-    fc.assert(
+  test('a change of several nodes survives a round trip', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...Object.values(ConfChangeTransition)),
         fc.array(fc.record<ConfChangeSingle>({ type: anyType, nodeId: anyId }), { maxLength: 20 }),
@@ -178,8 +178,8 @@ describe('the encoding of a configuration change', () => {
     });
   });
 
-  test('any bytes are either a change or malformed: decoding never throws', () => {
-    fc.assert(
+  test('any bytes are either a change or malformed: decoding never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (data) => {
         expect(['v1', 'malformed']).toContain(decodeConfChange(data).kind);
         expect(['v2', 'malformed']).toContain(decodeConfChangeV2(data).kind);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   createMessage,
@@ -208,8 +208,8 @@ describe('random messages', () => {
     responses: fc.constant([]),
   });
 
-  test('never crash a node or undo what it committed or applied', () => {
-    fc.assert(
+  test('never crash a node or undo what it committed or applied', async () => {
+    await fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 30 }), fc.boolean(), (hostile, asyncStorageWrites) => {
         const cluster = TestCluster.of(three, { asyncStorageWrites, preVote: true, checkQuorum: true });
         cluster.elect(1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   jointCommittedIndex,
@@ -29,8 +29,8 @@ function voteByDefinition(cast: readonly (boolean | undefined)[]): VoteResult {
 }
 
 describe('commit index of a majority (Raft paper, figure 2)', () => {
-  test('equals its definition, in any order of voters', () => {
-    fc.assert(
+  test('equals its definition, in any order of voters', async () => {
+    await fc.assert(
       fc.property(fc.oneof(indexes, largeIndexes), (acked) => {
         expect(majorityCommittedIndex([...acked])).toBe(committedByDefinition(acked));
         expect(majorityCommittedIndex(acked.toReversed())).toBe(committedByDefinition(acked));
@@ -49,8 +49,8 @@ describe('commit index of a majority (Raft paper, figure 2)', () => {
     expect(majorityCommittedIndex([5, 0, 0])).toBe(0);
   });
 
-  test('never falls when a voter advances', () => {
-    fc.assert(
+  test('never falls when a voter advances', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 20 }), { minLength: 1, maxLength: 9 }), fc.nat(), (acked, seed) => {
         const advanced = acked.with(seed % acked.length, (acked[seed % acked.length] ?? 0) + 1);
         expect(majorityCommittedIndex([...advanced])).toBeGreaterThanOrEqual(majorityCommittedIndex([...acked]));
@@ -60,8 +60,8 @@ describe('commit index of a majority (Raft paper, figure 2)', () => {
 });
 
 describe('commit index of a joint configuration (Raft paper, section 6)', () => {
-  test('is the lower of the indexes of its halves, in either order', () => {
-    fc.assert(
+  test('is the lower of the indexes of its halves, in either order', async () => {
+    await fc.assert(
       fc.property(indexes, indexes, (incoming, outgoing) => {
         const expected = Math.min(committedByDefinition(incoming), committedByDefinition(outgoing));
         expect(jointCommittedIndex([...incoming], [...outgoing])).toBe(expected);
@@ -71,8 +71,8 @@ describe('commit index of a joint configuration (Raft paper, section 6)', () => 
     );
   });
 
-  test('equals that of the majority if the other half is empty or the same', () => {
-    fc.assert(
+  test('equals that of the majority if the other half is empty or the same', async () => {
+    await fc.assert(
       fc.property(indexes, (acked) => {
         const alone = majorityCommittedIndex([...acked]);
         expect(jointCommittedIndex([...acked], [])).toBe(alone);
@@ -83,8 +83,8 @@ describe('commit index of a joint configuration (Raft paper, section 6)', () => 
 });
 
 describe('result of a vote', () => {
-  test('of a majority equals its definition', () => {
-    fc.assert(
+  test('of a majority equals its definition', async () => {
+    await fc.assert(
       fc.property(votes, (cast) => {
         expect(majorityVoteResult(cast)).toBe(voteByDefinition(cast));
       }),
@@ -92,8 +92,8 @@ describe('result of a vote', () => {
     );
   });
 
-  test('of a joint configuration is won when both halves are, and lost when either is', () => {
-    fc.assert(
+  test('of a joint configuration is won when both halves are, and lost when either is', async () => {
+    await fc.assert(
       fc.property(votes, votes, (incoming, outgoing) => {
         const halves = [voteByDefinition(incoming), voteByDefinition(outgoing)];
         const expected = halves.includes('lost') ? 'lost' : halves.includes('pending') ? 'pending' : 'won';
@@ -104,8 +104,8 @@ describe('result of a vote', () => {
     );
   });
 
-  test('a further vote never changes a decided result', () => {
-    fc.assert(
+  test('a further vote never changes a decided result', async () => {
+    await fc.assert(
       fc.property(votes, fc.boolean(), (cast, vote) => {
         const before = majorityVoteResult(cast);
         const missing = cast.indexOf(undefined);

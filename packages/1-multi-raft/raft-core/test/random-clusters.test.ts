@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RandomSchedule } from './random-schedule.js';
 
@@ -14,10 +14,10 @@ describe.each([
   ['synchronous', false],
   ['asynchronous', true],
 ] as const)('random clusters under random schedules, %s storage writes', (_, isAsync) => {
-  test('keep the five invariants, and converge when faults stop', () => {
-    const lockedOutShare = (numRuns: number): number => {
+  test('keep the five invariants, and converge when faults stop', async () => {
+    const lockedOutShare = async (numRuns: number): Promise<number> => {
       let lockedOut = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(fc.integer(), (seed) => {
           const schedule = new RandomSchedule(seed, isAsync);
           schedule.run(ACTIONS);
@@ -28,8 +28,8 @@ describe.each([
       return lockedOut / numRuns;
     };
     // A small sample may have three such runs by chance. A larger sample, which includes those runs, then decides.
-    const share = lockedOutShare(RUNS);
-    expect(share < LOCKED_OUT_SHARE_MAX ? share : lockedOutShare(10 * RUNS)).toBeLessThan(LOCKED_OUT_SHARE_MAX);
+    const share = await lockedOutShare(RUNS);
+    expect(share < LOCKED_OUT_SHARE_MAX ? share : await lockedOutShare(10 * RUNS)).toBeLessThan(LOCKED_OUT_SHARE_MAX);
   });
 
   test('are the same run for the same seed', () => {

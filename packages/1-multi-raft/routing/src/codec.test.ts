@@ -1,6 +1,6 @@
 import { fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type ClusterTopology, initialRoutingTable, type NodeInfo, type RoutingTable } from './index.js';
 import {
@@ -62,8 +62,8 @@ const table: fc.Arbitrary<RoutingTable> = fc
   );
 
 describe('round trips', () => {
-  test('topologies and single nodes round-trip', () => {
-    fc.assert(
+  test('topologies and single nodes round-trip', async () => {
+    await fc.assert(
       fc.property(topology, (each) => {
         expect(decodeTopology(encodeTopology(each))).toEqual(each);
         for (const info of each.nodes.values()) expect(decodeNodeInfo(encodeNodeInfo(info))).toEqual(info);
@@ -72,8 +72,8 @@ describe('round trips', () => {
     expect(decodeTopology(encodeTopology(EMPTY_TOPOLOGY))).toEqual(EMPTY_TOPOLOGY);
   });
 
-  test('routing tables round-trip', () => {
-    fc.assert(
+  test('routing tables round-trip', async () => {
+    await fc.assert(
       fc.property(table, (each) => {
         expect(decodeRoutingTable(encodeRoutingTable(each))).toEqual(each);
       }),
@@ -84,7 +84,7 @@ describe('round trips', () => {
 });
 
 describe('malformed input is refused with a typed error', () => {
-  test('arbitrary and mutated bytes either decode or are refused with a typed error', () => {
+  test('arbitrary and mutated bytes either decode or are refused with a typed error', async () => {
     const good = fc.oneof(topology.map(encodeTopology), table.map(encodeRoutingTable), node.map(encodeNodeInfo));
     const changed = fc
       .tuple(good, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), fc.nat())
@@ -93,7 +93,7 @@ describe('malformed input is refused with a typed error', () => {
         for (const [at, value] of changes) copy[at % copy.length] = value;
         return changes.length === 0 ? copy.subarray(0, cut % copy.length) : copy;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), changed), (bytes) => {
         for (const decode of [decodeTopology, decodeRoutingTable, decodeNodeInfo]) {
           try {

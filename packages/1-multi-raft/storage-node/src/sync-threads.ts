@@ -47,7 +47,10 @@ export class SyncThreads {
 
   /** See `TenantDisk`. */
   readonly sync = async (paths: readonly string[]): Promise<void> => {
-    if (paths.length <= DIRECT_PATHS_MAX) return void (await Promise.all(paths.map(syncDirectly)));
+    if (paths.length <= DIRECT_PATHS_MAX) {
+      await Promise.all(paths.map(syncDirectly));
+      return;
+    }
     this.#idle?.cancel();
     this.#running++;
     this.#threads = Array.from({ length: THREADS }, (_, at) =>

@@ -15,7 +15,12 @@ async function partsWithFailingLog(): Promise<StorageParts> {
 
 test('a storage closes its other parts and releases once, although its log fails to close', async () => {
   let releases = 0;
-  const storage = assembleStorage({ ...(await partsWithFailingLog()), release: () => void releases++ });
+  const storage = assembleStorage({
+    ...(await partsWithFailingLog()),
+    release: () => {
+      releases++;
+    },
+  });
   await storage.log(0);
   await expect(storage.close()).rejects.toThrow('stuck');
   await expect(storage.close()).rejects.toThrow('stuck');

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeCatalog, encodeCatalog } from './catalog/catalog-format.js';
 import { entriesOf, JOINT_CONFIGURATION, markAt, scriptedBatches } from './conformance/log-workload.js';
@@ -88,8 +88,8 @@ function logOf(payloads: readonly Uint8Array[]): MemoryFiles {
 }
 
 describe('invalid content with valid checksums', () => {
-  test('a mutated record either throws MalformedBytes or round-trips', () => {
-    fc.assert(
+  test('a mutated record either throws MalformedBytes or round-trips', async () => {
+    await fc.assert(
       fc.property(writes, mutations, (write, list) => {
         const bytes = mutated(encoded(write), list);
         let found: GroupWrite;
@@ -110,7 +110,7 @@ describe('invalid content with valid checksums', () => {
 
   test('a log of invalid records is either refused or recovered identically twice', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.tuple(writes, mutations), { minLength: 1, maxLength: 4 }), async (records) => {
+      fc.property(fc.array(fc.tuple(writes, mutations), { minLength: 1, maxLength: 4 }), async (records) => {
         const files = logOf(records.map(([write, list]) => mutated(encoded(write), list)));
         const first = await orRefused(() => recovered(files));
         if (first !== undefined) expect(await recovered(files)).toEqual(first);
@@ -133,7 +133,7 @@ describe('invalid content with valid checksums', () => {
       fc.constant({ state: 'free' as const }),
     );
     await fc.assert(
-      fc.asyncProperty(header, number, mutations, async (lie, capacityBytes, list) => {
+      fc.property(header, number, mutations, async (lie, capacityBytes, list) => {
         const files = logOf([encoded({ group: 1, entries: entriesOf(1, 2, 1, 30) })]);
         const sector = mutated(encodeSegmentHeader(LOG_ID, capacityBytes, lie), list.slice(0, list.length % 2));
         const bytes = new Uint8Array(512);
@@ -147,13 +147,13 @@ describe('invalid content with valid checksums', () => {
     );
   });
 
-  test('a mutated catalog is either refused or round-trips', () => {
+  test('a mutated catalog is either refused or round-trips', async () => {
     const record = new Map([
       ['a', new Uint8Array(3)],
       ['longer name', new Uint8Array(300).fill(5)],
       ['', new Uint8Array(0)],
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(mutations, (list) => {
         const bytes = mutated(encodeCatalog(7, record), list);
         if (bytes.length >= 40) {
@@ -185,7 +185,7 @@ describe('invalid content with valid checksums', () => {
       isComplete: fc.boolean(),
     });
     await fc.assert(
-      fc.asyncProperty(progress, mutations, fc.boolean(), async (said, list, isHeaderWhole) => {
+      fc.property(progress, mutations, fc.boolean(), async (said, list, isHeaderWhole) => {
         const title = { group: 1, ...markAt(5, 2, JOINT_CONFIGURATION) };
         const header = encodeSnapshotHeader(title);
         const bytes = new Uint8Array(header.length);

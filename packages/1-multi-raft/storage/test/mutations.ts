@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** One change of bytes. Positions are fractions of the length, so that it fits bytes of any length. */
 export type Mutation =

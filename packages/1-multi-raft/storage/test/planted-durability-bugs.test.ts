@@ -21,7 +21,9 @@ async function failuresOf(suite: (runner: ConformanceRunner) => void): Promise<s
       body();
       section = '';
     },
-    test: (_, body) => void (section === 'durability' && tests.push(body)),
+    test: (_, body) => {
+      if (section === 'durability') tests.push(body);
+    },
   });
   const results = await Promise.allSettled(tests.map((body) => body()));
   return results.flatMap((result) => (result.status === 'rejected' ? [String(result.reason)] : [])).join('\n');

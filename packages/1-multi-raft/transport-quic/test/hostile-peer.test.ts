@@ -9,7 +9,7 @@ import {
   Piece,
   STREAMS_MAX,
 } from '@flotilla/transport/internal/multiplex';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { joinMessages, StreamKind } from '../src/channel-format.js';
 import { FakeNetwork, FakeTransport } from './fake-transport.js';
@@ -223,7 +223,7 @@ describe('after the handshake', () => {
       { minLength: 1, maxLength: 12 },
     );
     await fc.assert(
-      fc.asyncProperty(anything, async (messages) => {
+      fc.property(anything, async (messages) => {
         const { peer, frames, requests } = await scene.open();
         const bytes = peer.open(StreamKind.BYTES);
         const datagrams = peer.session.datagrams.createWritable().getWriter();

@@ -38,7 +38,12 @@ class Page {
       const count = this.failuresAtMs.filter((atMs) => atMs > runtime.now() - 300_000).length;
       return delay(runtime, count === 0 ? 0 : Math.min(60_000, 10 * 2 ** (count - 1)) * (0.5 + runtime.random()));
     }));
-    if (!this.down.has(address)) return { close: () => void this.closed++ };
+    if (!this.down.has(address))
+      return {
+        close: () => {
+          this.closed++;
+        },
+      };
     await delay(runtime, this.failsAfterMs);
     this.failuresAtMs.push(runtime.now());
     throw new Error('refused');

@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as ws from 'ws';
 import { frameOf, WholeFrames } from './whole-frames.js';
@@ -44,10 +44,10 @@ const frame = fc.record({
   isRightMask: often(true, false),
 });
 
-test('any frames, cut anywhere and damaged anywhere, are read as the library alone reads them', () => {
+test('any frames, cut anywhere and damaged anywhere, are read as the library alone reads them', async () => {
   const cuts = fc.array(fc.nat(400));
   const damage = fc.option(fc.tuple(fc.nat(300), fc.nat(255)), { freq: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame), fc.boolean(), cuts, damage, (frames, isServer, places, flip) => {
       const bytes = Buffer.concat(
         frames.flatMap(({ length: count, opcode, fin, isRightMask }, at) => {

@@ -8,13 +8,13 @@ const USAGES = { server: '2b06010505070301', client: '2b06010505070302' } as con
 const ECDSA_SHA256 = '2a8648ce3d040302';
 const P256 = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
-function tlv(tag: number, ...parts: readonly (Uint8Array | readonly number[])[]): Uint8Array {
+function tlv(tag: number, ...parts: readonly (Uint8Array | readonly number[])[]): Uint8Array<ArrayBuffer> {
   const content = Buffer.concat(parts.map((part) => Uint8Array.from(part)));
   const { length } = content;
   const size = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
   return Buffer.concat([Uint8Array.of(tag, ...size), content]);
 }
-const sequence = (...parts: Uint8Array[]): Uint8Array => tlv(0x30, ...parts);
+const sequence = (...parts: Uint8Array[]): Uint8Array<ArrayBuffer> => tlv(0x30, ...parts);
 const oid = (hex: string): Uint8Array => tlv(0x06, Buffer.from(hex, 'hex'));
 const text = (value: string): Uint8Array => tlv(0x0c, Buffer.from(value));
 const name = (commonName: string): Uint8Array => sequence(tlv(0x31, sequence(oid('550403'), text(commonName))));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { defaultTransportLimits } from '@flotilla/transport/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { webSocketClientTransport } from '../src/browser.js';
@@ -86,8 +86,8 @@ test('no hello goes into a header if it may have a secret, or is long', () => {
     expect(offeredProtocols(handshake, defaultTransportLimits)).toEqual([SUBPROTOCOL]);
 });
 
-test('a listener selects a hello only if it can decode it', () => {
-  fc.assert(
+test('a listener selects a hello only if it can decode it', async () => {
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       const offered = `${SUBPROTOCOL}.hello.${text}`;
       expect(selectedProtocol([SUBPROTOCOL, offered])).toBe(helloIn(offered) === undefined ? SUBPROTOCOL : offered);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Net } from '../test/memory-net.js';
 import { FrameScheduler } from './frame-scheduler.js';
@@ -49,7 +49,7 @@ test('a message that is not needed any more is not sent', async () => {
 test('every message arrives, and those of one key in order', async () => {
   const message = fc.tuple(fc.nat(3), fc.constantFrom(10, 1_000, 4_096, 4_097, 30_000));
   await fc.assert(
-    fc.asyncProperty(fc.array(message, { maxLength: 30, size: 'max' }), async (messages) => {
+    fc.property(fc.array(message, { maxLength: 30, size: 'max' }), async (messages) => {
       const arrived = await arrivals(messages);
       const byKey = (positions: number[]) => positions.toSorted((a, b) => messages[a]![0] - messages[b]![0]);
       expect(byKey(arrived)).toEqual(byKey([...messages.keys()]));

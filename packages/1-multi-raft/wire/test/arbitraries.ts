@@ -1,5 +1,5 @@
 import type { ConfState, Entry, EntryType, Message, MessageType, Snapshot } from '@flotilla/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Safe integers ≥ 0; small ones and those at the limits of varint lengths are more frequent. */
 export const count: fc.Arbitrary<number> = fc.oneof(

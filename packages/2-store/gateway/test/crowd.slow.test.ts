@@ -58,6 +58,6 @@ test('a visitor that only watches leaves a frozen server within ten seconds', ()
     const other = world.all.find((node) => node !== server)!;
     const seen = await valuesOf((await world.visit([server, other], { token: world.sign('ada') })).db.watch('k'));
     server.powerCut('process', { peers: 'silence' });
-    await Promise.all([world.pass(10_000), (await world.visit([other])).db.put('k', 'v')]);
+    await Promise.all([world.pass(10_000), world.visit([other]).then(({ db }) => db.put('k', 'v'))]);
     expect(seen).toEqual(['v']);
   }));

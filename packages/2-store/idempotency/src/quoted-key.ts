@@ -21,7 +21,11 @@ export function quotedKeyRecords(bare: Records, quoted: Records, isMixed: boolea
   return {
     read: async () => (await Promise.all([bare.read(), quoted.read()])).find((record) => record !== undefined),
     create: async (record) => (isMixed ? await quoted.create(record) : undefined) ?? bare.create(record),
-    replace: async (record) => void (await Promise.all(written.map((each) => each.replace(record)))),
-    delete: async () => void (await Promise.all(written.map((each) => each.delete()))),
+    replace: async (record) => {
+      await Promise.all(written.map((each) => each.replace(record)));
+    },
+    delete: async () => {
+      await Promise.all(written.map((each) => each.delete()));
+    },
   };
 }

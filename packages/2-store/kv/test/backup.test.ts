@@ -1,7 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { decodeExportPage, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { type BackupPart, BackupWriter, readBackup, RestoredState } from '../src/internal-backup.js';
@@ -78,7 +78,7 @@ function contents(store: KvStore, revision: number): unknown[] {
 
 test('backup and restore preserve the state that any sequence of commands produced', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(anyCommand(), { maxLength: 60 }),
       fc.array(anyCommand(), { maxLength: 20 }),
       async (before, after) => {

@@ -1,5 +1,5 @@
 import { compare, utf8Encode } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { entriesPrefix, entriesRange, entryKeyOf } from './index-keys.js';
 import { encodeParts, END, type IndexBounds } from './index-values.js';
@@ -36,8 +36,8 @@ function isFound(parts: unknown, bounds: IndexBounds): boolean {
   return compare(key, keyOf(parts)) < 0 && compare(keyOf(parts), end!) < 0;
 }
 
-test('the keys of entries sort as their values do, and their values have no brace and no line break', () => {
-  fc.assert(
+test('the keys of entries sort as their values do, and their values have no brace and no line break', async () => {
+  await fc.assert(
     fc.property(value, value, (one, other) => {
       expect(Math.sign(compare(keyOf(one), keyOf(other)))).toBe(Math.sign(compareValues(one, other)) || 0);
       expect(encodeParts('value', one)).not.toMatch(/[{}\n]/);
@@ -46,8 +46,8 @@ test('the keys of entries sort as their values do, and their values have no brac
   );
 });
 
-test('bounds find exactly the values that begin with equals, and go on with the prefix or within the range', () => {
-  fc.assert(
+test('bounds find exactly the values that begin with equals, and go on with the prefix or within the range', async () => {
+  await fc.assert(
     fc.property(value, part, part, text, (start, next, bound, prefix) => {
       const parts = [...start, next];
       const isOfType = rankOf(next) === rankOf(bound);

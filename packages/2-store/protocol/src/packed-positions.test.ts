@@ -1,5 +1,5 @@
 import { ByteReader, MalformedBytes } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Cursor, decodeCursor, encodeShortCursor } from './cursor.js';
 import { readPackedPositions } from './packed-positions.js';
@@ -12,9 +12,9 @@ function cursorOf(revisions: readonly number[], step: number = 1): Cursor {
   };
 }
 
-test('a short cursor has the same positions', () => {
+test('a short cursor has the same positions', async () => {
   const revisions = fc.array(fc.oneof(fc.nat(2), fc.nat(), fc.maxSafeNat()), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(revisions, fc.constantFrom(1, 1, 3), (each, step) => {
       expect(decodeCursor(encodeShortCursor(cursorOf(each, step)), 7)).toEqual(cursorOf(each, step));
     }),
@@ -28,8 +28,8 @@ test('its length follows the differences between the revisions, not their size',
   expect(lengthOf(13)).toBeLessThan(1_100);
 });
 
-test('any bytes give valid positions, or are malformed', () => {
-  fc.assert(
+test('any bytes give valid positions, or are malformed', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       try {
         for (const { revision } of readPackedPositions(new ByteReader(bytes)))

@@ -1,6 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { anyCommand, anyRange } from '../test/arbitraries.js';
 import {
@@ -76,7 +76,10 @@ function writeClient(writer: ClientFrameWriter, message: ClientMessage): void {
 }
 
 /** Whatever bytes come, the decoder returns or throws a FlotillaError; also when they are nearly right. */
-function refusesWithTypedErrors(decode: (bytes: Uint8Array) => unknown, examples: fc.Arbitrary<Uint8Array>): void {
+async function refusesWithTypedErrors(
+  decode: (bytes: Uint8Array) => unknown,
+  examples: fc.Arbitrary<Uint8Array>,
+): Promise<void> {
   const tryDecode = (bytes: Uint8Array): void => {
     try {
       decode(bytes);
@@ -84,8 +87,8 @@ function refusesWithTypedErrors(decode: (bytes: Uint8Array) => unknown, examples
       if (!isFlotillaError(error)) throw error;
     }
   };
-  fc.assert(fc.property(anyBytes, tryDecode), { numRuns: 1000 });
-  fc.assert(
+  await fc.assert(fc.property(anyBytes, tryDecode), { numRuns: 1000 });
+  await fc.assert(
     fc.property(examples, fc.nat(), fc.nat(255), fc.nat(), (bytes, at, byte, length) => {
       const broken = bytes.slice();
       if (broken.length > 0) broken[at % broken.length] = byte;
@@ -97,16 +100,16 @@ function refusesWithTypedErrors(decode: (bytes: Uint8Array) => unknown, examples
 }
 
 describe('commands', () => {
-  test('decoding returns what was encoded', () => {
-    fc.assert(
+  test('decoding returns what was encoded', async () => {
+    await fc.assert(
       fc.property(anyCommand(), (command) => {
         expect(decodeCommand(encodeCommand(command))).toEqual(command);
       }),
     );
   });
 
-  test('hostile bytes are refused with typed errors', () => {
-    refusesWithTypedErrors(decodeCommand, anyCommand().map(encodeCommand));
+  test('hostile bytes are refused with typed errors', async () => {
+    await refusesWithTypedErrors(decodeCommand, anyCommand().map(encodeCommand));
   });
 
   test('an impossible count is refused before anything is allocated', () => {
@@ -123,8 +126,8 @@ describe('commands', () => {
 });
 
 describe('frames', () => {
-  test('a client frame returns its messages in order, however they are coalesced', () => {
-    fc.assert(
+  test('a client frame returns its messages in order, however they are coalesced', async () => {
+    await fc.assert(
       fc.property(fc.array(anyClientMessage, { minLength: 1, maxLength: 8 }), (messages) => {
         const writer = new ClientFrameWriter();
         for (let round = 0; round < 2; round++) {
@@ -166,15 +169,15 @@ describe('frames', () => {
     expect(read[4]).toMatchObject({ through: 9, partial: true, events: [{ type: 'delete', kv: { modRevision: 10 } }] });
   });
 
-  test('hostile bytes are refused with typed errors', () => {
+  test('hostile bytes are refused with typed errors', async () => {
     const anyFrame = fc.array(anyClientMessage, { minLength: 1, maxLength: 4 }).map((messages) => {
       const writer = new ClientFrameWriter();
       for (const message of messages) writeClient(writer, message);
       return writer.take()!;
     });
-    refusesWithTypedErrors((bytes) => readClientFrame(bytes, () => undefined), anyFrame);
-    refusesWithTypedErrors((bytes) => readServerFrame(bytes, () => undefined), anyFrame);
-    refusesWithTypedErrors(decodeAnswer, anyFrame);
+    await refusesWithTypedErrors((bytes) => readClientFrame(bytes, () => undefined), anyFrame);
+    await refusesWithTypedErrors((bytes) => readServerFrame(bytes, () => undefined), anyFrame);
+    await refusesWithTypedErrors(decodeAnswer, anyFrame);
   });
 
   test('the bytes of format version 1 are unchanged', () => {
@@ -233,7 +236,7 @@ describe('the request lane', () => {
     expect(decodeLaneRequest(encodeAdminRequest(request))).toEqual({ kind: 'admin', request });
   });
 
-  test('the request for the cluster map and its answer round-trip', () => {
+  test('the request for the cluster map and its answer round-trip', async () => {
     expect(decodeLaneRequest(encodeMapRequest())).toEqual({ kind: 'map' });
     const map = {
       nodeId: 1,
@@ -243,7 +246,7 @@ describe('the request lane', () => {
       leaders: [{ group: 1, node: 3 }],
     };
     expect(decodeClusterMap(encodeClusterMap(map))).toEqual(map);
-    refusesWithTypedErrors(decodeClusterMap, fc.constant(encodeClusterMap(map)));
+    await refusesWithTypedErrors(decodeClusterMap, fc.constant(encodeClusterMap(map)));
   });
 
   test('decodes a table again only if its bytes have changed, even in the same array', () => {
@@ -261,7 +264,7 @@ describe('the request lane', () => {
     expect(decodeClusterMap(bytes).routing.version).toBe(7);
   });
 
-  test('replies carry values and errors', () => {
+  test('replies carry values and errors', async () => {
     expect(decodeJsonReply(encodeJsonReply({ a: [1] }))).toEqual({ a: [1] });
     expect(decodeJsonReply(encodeJsonReply(undefined))).toBeNull();
     expect(() => decodeJsonReply(encodeErrorReply(new Error('no')))).toThrow('Internal: no');
@@ -269,7 +272,7 @@ describe('the request lane', () => {
       'InvalidArgument',
     );
     expect(() => decodeLaneRequest(Uint8Array.of(2, 0x7b))).toThrow('MalformedFrame');
-    refusesWithTypedErrors(decodeLaneRequest, fc.constantFrom(...requests).map(encodeAdminRequest));
+    await refusesWithTypedErrors(decodeLaneRequest, fc.constantFrom(...requests).map(encodeAdminRequest));
   });
 });
 
@@ -280,8 +283,8 @@ describe('cursors', () => {
     after: fc.option(anyBytes, { nil: undefined }),
   });
 
-  test('a cursor is plain text and round-trips', () => {
-    fc.assert(
+  test('a cursor is plain text and round-trips', async () => {
+    await fc.assert(
       fc.property(anyCursor, (cursor) => {
         const text = encodeCursor(cursor);
         expect(text).toMatch(/^[\w-]+$/);
@@ -290,8 +293,8 @@ describe('cursors', () => {
     );
   });
 
-  test('a cursor is refused for another range, or if it was altered', () => {
-    fc.assert(
+  test('a cursor is refused for another range, or if it was altered', async () => {
+    await fc.assert(
       fc.property(anyCursor, fc.string(), fc.nat(), (cursor, noise, at) => {
         const text = encodeCursor(cursor);
         expect(() => decodeCursor(text, cursor.scope ^ 1)).toThrow('CursorInvalid');

@@ -36,8 +36,9 @@ async function scene() {
         ownPages: async () => undefined,
         runtime: systemRuntime,
         software: 'test',
-        log: (_, name) =>
-          void (events.push(name) && events.filter((each) => each === event).length === times && stop.abort()),
+        log: (_, name) => {
+          if (events.push(name) && events.filter((each) => each === event).length === times) stop.abort();
+        },
       },
     ).run(stop.signal);
     await until(event, () => stop.signal.aborted).finally(() => stop.abort());

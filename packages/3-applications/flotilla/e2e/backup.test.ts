@@ -55,7 +55,11 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
 
   for (const [name, charges, status] of [['whole', 1, 'paid'] as const, ['staging', 0, 'paying'] as const]) {
     let charged = 0;
-    const machines = { order: orderThatCharges(async () => void charged++) };
+    const machines = {
+      order: orderThatCharges(async () => {
+        charged++;
+      }),
+    };
     await using copy = await replicate({ machines, listen: `ws://127.0.0.1:${port}`, folder: at(name) });
     await until(`the order is ${status}, and nothing waits`, async () => {
       const order = await copy.machine('order').show('{4711}');

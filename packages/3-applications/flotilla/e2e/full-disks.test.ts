@@ -77,7 +77,8 @@ test('a full cluster gets larger disks, one member at a time and under load', { 
     (await client.admin.members.list()).every(({ id, voterOf }) => id !== first || voterOf.length === 0);
   await underLoad('the empty member has taken its place', async () => (await hasLeft()) && (await isWhole()));
   await start(3, { existingCluster: true }, 'deno');
-  await Promise.race([callers, client.admin.members.replace(second, await idOf(3), PATIENT)]);
+  const replacement = await idOf(3);
+  await Promise.race([callers, client.admin.members.replace(second, replacement, PATIENT)]);
   load.isOn = false;
   await callers;
   for (const key of KEYS) expect(await tenants.of(key, PATIENT).check()).toMatchObject({ integrity: 'ok' });

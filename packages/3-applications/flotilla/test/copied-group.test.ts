@@ -36,7 +36,13 @@ async function withoutSpareBytes() {
   const [teams, notes, client] = [member.machine('team'), member.machine('note'), await member.client()];
   await teams.of('a').upload(1);
   const seen = { refusals: 0 };
-  const source = { now: () => performance.now(), refresh: () => undefined, refused: () => void seen.refusals++ };
+  const source = {
+    now: () => performance.now(),
+    refresh: () => undefined,
+    refused: () => {
+      seen.refusals++;
+    },
+  };
   const budget = new WriteBudget(1, source, 0);
   const allow = (spareBytes: number, reserveBytes: number) =>
     budget.allow({ spareBytes, reserveBytes, writeBytesMax: Infinity });

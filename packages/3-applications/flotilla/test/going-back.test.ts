@@ -97,7 +97,9 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
         nodes: 1,
         config: { numGroups: 1, ...config },
         onTimerFailed() {},
-        onEvent: (_, event) => void (event.name === 'timer.failed' && events.push(event)),
+        onEvent: (_, event) => {
+          if (event.name === 'timer.failed') events.push(event);
+        },
       });
       const app = () => cluster.client.machine('app');
       await steps({
@@ -362,10 +364,20 @@ test('a new version of a machine is free to drop a parameter', () => {
       set() {
         this.schedule(this.now + 60_000, 'ring', 'loud');
       },
-      ring: (state, _how: string) => void state.rung++,
+      ring: (state, _how: string) => {
+        state.rung++;
+      },
     },
   });
-  const second = defineMachine({ previous: first, initial, commands: { ring: (state) => void state.rung++ } });
+  const second = defineMachine({
+    previous: first,
+    initial,
+    commands: {
+      ring: (state) => {
+        state.rung++;
+      },
+    },
+  });
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const play = async (): Promise<void> => {

@@ -23,7 +23,9 @@ test('the calls of a database are counted, and its slow calls, errors and remova
   await using cluster = await LocalCluster.start({
     machines: { shop },
     nodes: 1,
-    onEvent: (_, event) => void (event.name.startsWith('tenant.') && events.push(event)),
+    onEvent: (_, event) => {
+      if (event.name.startsWith('tenant.')) events.push(event);
+    },
   });
   const acme = cluster.machine('shop').of('acme');
   await acme.order('tea');

@@ -31,7 +31,7 @@ import { FETCH_MESSAGES, OFFER_MESSAGES, OFFER_WITH_DETAILS } from './outbox/mai
 import { Outgoing } from './outbox/outgoing.js';
 import { decodeReceipt, encodeReceipt } from './outbox/receipt-format.js';
 import { ALL_MACHINES } from './replica/code-exchange.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const byte = Uint8Array.of(9);
 const head = {
@@ -211,9 +211,9 @@ test('patches keep their bytes', () => {
 
 test.each(FORMATS)(
   'a %s is read back, and a damaged one is read or refused as malformed',
-  (_, value, bytes, decode) => {
+  async (_, value, bytes, decode) => {
     expect(toHex(encodeValue(decode(bytes)))).toBe(toHex(encodeValue(value)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(3), (at, other, cut) => {
         try {
           return decode(bytes.with(at, other).subarray(0, bytes.length - cut)) !== undefined;

@@ -74,9 +74,8 @@ export type TimerCall<M extends Linked> = {
 
 /** The arguments of `db.send`. Without the types of the receivers, it takes any message. */
 export type MessageTo<All, Own> = unknown extends All
-  ?
-      | [machine: string, key: string | undefined, command: string, ...args: unknown[]]
-      | [receiver: Receiver, command: string, ...args: unknown[]]
+  ? | [machine: string, key: string | undefined, command: string, ...args: unknown[]]
+    | [receiver: Receiver, command: string, ...args: unknown[]]
   : All extends Record<keyof All, Linked>
     ? ShortMessage<All> | LongMessage<All, string, Own extends Linked ? Own['commands'] : unknown>
     : never;

@@ -1,5 +1,5 @@
 // Random programs of ordinary JavaScript, for comparing a machine with plain values.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const recordOf = (n: number, padding: number) => ({
   n,

@@ -1,7 +1,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { quoted } from '@flotilla/sqlite-engine/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Database } from '../src/index.js';
 import { newGroup } from './group.js';
@@ -57,7 +57,7 @@ test(
   'three members give the results and the dump of plain SQLite, through restarts',
   { timeout: RUNS * 60_000 },
   async () => {
-    const property = fc.asyncProperty(randomCommands(COMMANDS), async (commands) => {
+    const property = fc.property(randomCommands(COMMANDS), async (commands) => {
       const { start, startAll, failures } = await newGroup(3, {
         migrations: [],
         commands: { runAll },
@@ -101,7 +101,7 @@ test(
   "whatever happens to one member's file, the other copies and all acknowledged writes survive",
   { timeout: RUNS * 120_000 },
   async () => {
-    const property = fc.asyncProperty(damages, async ({ place, bytes, callers }) => {
+    const property = fc.property(damages, async ({ place, bytes, callers }) => {
       const { start, startAll, fileOf, path, failures } = await newGroup(3, {
         migrations: [BANK],
         commands: {

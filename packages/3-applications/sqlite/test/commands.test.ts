@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Database } from '../src/sqlite-api.js';
 import { openReplica, type Run } from './replicas.js';
@@ -36,7 +36,7 @@ test('every value reaches the table unchanged', async () => {
     fc.string({ unit: 'grapheme' }),
     fc.uint8Array(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(values, (a) => {
       command((db) => db.prepare('UPDATE t SET a = ?').run(a));
       expect(query(allRows)).toEqual([{ a }]);

@@ -1,5 +1,5 @@
 // Random statements over a few names, so that they often meet each other. Many of them fail, which is compared too.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Text = fc.Arbitrary<string>;
 

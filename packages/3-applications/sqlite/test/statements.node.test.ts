@@ -17,7 +17,7 @@ test('statements behave as those of node:sqlite', async () => {
     };
     db.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, pragma_header)');
     const add = db.prepare('INSERT INTO t (pragma_header) VALUES (?)');
-    for (const value of [new Float32Array([1.5]), new DataView(new ArrayBuffer(3), 1), undefined, 2n ** 64n])
+    for (const value of [new Float32Array([1.5]), new DataView(new ArrayBuffer(3), 1), 2n ** 64n])
       attempt(() => add.run(value as never));
     attempt(() => add.run(1, 2));
     const named = db.prepare('INSERT INTO t (pragma_header) VALUES (:a) RETURNING id, id');

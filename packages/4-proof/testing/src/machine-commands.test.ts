@@ -5,7 +5,7 @@ import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { edit, EDIT_STEPS, initialOf } from '../../../3-applications/machine/test/random-edits.js';
 import { firstOf, withCluster } from '../test/machine-scene.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const text = (value: unknown) => toHex(encodeValue(value));
 const ALONE = { nodes: 1 };
@@ -28,7 +28,9 @@ test.each([0, 900])('with records of %i bytes, random commands give the same as 
     fc.constantFrom(false, false, false, true),
   );
   return withCluster(machine, async ({ cluster, lead }) => {
-    for (const [at, calls] of fc.sample(fc.array(step, { minLength: 12, maxLength: 12 }), 6).entries()) {
+    for (const [at, calls] of (
+      await fc.sample(fc.array(step, { minLength: 12, maxLength: 12 }), { numRuns: 6 })
+    ).entries()) {
       let plain = initialOf(padding);
       for (const [number, [name, steps, fails]] of calls.entries()) {
         if (number === 6) await lead(cluster.names[at % 3]!);

@@ -278,7 +278,13 @@ test('an error names its pause, which outlasts a restart, and failed learns its 
         /^TypeError: fetch failed\n.*machine-effects.*caused by Error: refused \(ECONNREFUSED\)$/s,
       );
     },
-    { nodes: 1, effects, onEvent: (_, event) => void (event.name === 'effect.failed' && logged.push(event.error)) },
+    {
+      nodes: 1,
+      effects,
+      onEvent: (_, event) => {
+        if (event.name === 'effect.failed') logged.push(event.error);
+      },
+    },
   );
 });
 

@@ -9,7 +9,9 @@ function machineWith(initial: State) {
     initial: (): State => structuredClone(initial),
     commands: {
       set: (state, fields: State) => void Object.assign(state, fields),
-      drop: (state, name: string) => void delete state[name],
+      drop: (state, name: string) => {
+        delete state[name];
+      },
     },
     queries: { all: (state) => state },
   });

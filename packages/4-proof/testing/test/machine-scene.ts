@@ -34,7 +34,9 @@ export function withCluster<M extends AnyMachine>(
       machine,
       runtime,
       config: { numGroups: 1 },
-      onEvent: (node, event) => void (event.name === 'group.stopped' && stopped.set(node, event.error)),
+      onEvent: (node, event) => {
+        if (event.name === 'group.stopped') stopped.set(node, event.error);
+      },
       ...options,
     });
     const lead = async (name: string): Promise<void> => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { blockFolder } from './block-folder.js';
 import { bulkCrc32c, crc32c } from './index.js';
@@ -9,8 +9,8 @@ test('WebAssembly folding is used on servers, and not in browsers', () => {
   expect(blockFolder([1]) !== null).toBe('process' in globalThis);
 });
 
-test('equals crc32c for any range and previous checksum', () => {
-  fc.assert(
+test('equals crc32c for any range and previous checksum', async () => {
+  await fc.assert(
     fc.property(fc.nat(100), fc.nat(BYTES.length), fc.nat(2 ** 32 - 1), (start, end, previous) => {
       const bytes = BYTES.subarray(start, end);
       expect(bulkCrc32c(bytes, previous)).toBe(crc32c(bytes, previous));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedBytes } from './index.js';
 import { prefixedLength, VARINT_BYTES_MAX, varintLength } from './internal.js';
@@ -37,8 +37,8 @@ function write(writer: ByteWriter, { kind, value }: Item): void {
 }
 
 describe('round trips', () => {
-  test('any sequence of items round-trips, with any initial capacity', () => {
-    fc.assert(
+  test('any sequence of items round-trips, with any initial capacity', async () => {
+    await fc.assert(
       fc.property(fc.array(item), fc.nat(40), (items, capacity) => {
         const writer = new ByteWriter(capacity);
         for (const each of items) write(writer, each);
@@ -65,8 +65,8 @@ describe('round trips', () => {
 });
 
 describe('a varint', () => {
-  test('a varint takes the 1 to 8 bytes that varintLength predicts', () => {
-    fc.assert(
+  test('a varint takes the 1 to 8 bytes that varintLength predicts', async () => {
+    await fc.assert(
       fc.property(safeInteger, (value) => {
         const writer = new ByteWriter();
         writer.varint(value);
@@ -98,9 +98,9 @@ describe('a varint', () => {
 });
 
 describe('a reader', () => {
-  test('never throws anything but MalformedBytes, and never reads beyond the end', () => {
+  test('never throws anything but MalformedBytes, and never reads beyond the end', async () => {
     const kinds = fc.constantFrom('u8', 'u16', 'u32', 'u64', 'varint', 'boolean', 'bytes', 'string');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.array(kinds, { maxLength: 20 }), (bytes, reads) => {
         const reader = new ByteReader(bytes);
         try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, copyRange } from './index.js';
 
@@ -104,9 +104,9 @@ test('results of cut share an array, and later writes do not change them', () =>
   expect(cuts[1]?.buffer === cuts[0]?.buffer || cuts[4]?.buffer === cuts[3]?.buffer).toBe(true);
 });
 
-test('writers that share an array and take turns never change the bytes of each other', () => {
+test('writers that share an array and take turns never change the bytes of each other', async () => {
   const step = fc.record({ who: fc.nat(2), length: fc.nat(1_500), isLast: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
       const writers = [0, 1, 2].map(() => ({ sharing: new ByteWriter(0), plain: new ByteWriter() }));
       const results = steps.flatMap(({ who, length, isLast }, at) => {
@@ -122,9 +122,9 @@ test('writers that share an array and take turns never change the bytes of each 
   );
 });
 
-test('a short, long or whole range is copied, and nothing else changes', () => {
+test('a short, long or whole range is copied, and nothing else changes', async () => {
   const source = Uint8Array.from({ length: 80 }, (_, at) => at + 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(80), fc.nat(80), fc.nat(10), (start, most, at) => {
       const length = Math.min(most, source.length - start);
       const [target, expected] = [new Uint8Array(100), new Uint8Array(100)];

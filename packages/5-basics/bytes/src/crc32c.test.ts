@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32c, toHex, utf8Encode } from './index.js';
 import { fromHex } from './internal.js';
@@ -25,8 +25,8 @@ describe('CRC32C', () => {
     expect(crc32c(Uint8Array.from({ length: 32 }, (_, i) => 31 - i))).toBe(0x113f_db5c);
   });
 
-  test('equals the bitwise definition for any bytes and any range', () => {
-    fc.assert(
+  test('equals the bitwise definition for any bytes and any range', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), fc.nat(200), (bytes, a, b) => {
         const start = Math.min(a, bytes.length);
         const end = Math.max(start, Math.min(b, bytes.length));
@@ -42,8 +42,8 @@ describe('CRC32C', () => {
     }
   });
 
-  test('a checksum continued over pieces equals that of the whole', () => {
-    fc.assert(
+  test('a checksum continued over pieces equals that of the whole', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), (pieces) => {
         const whole = Uint8Array.from(pieces.flatMap((piece) => [...piece]));
         let crc = 0;
@@ -55,8 +55,8 @@ describe('CRC32C', () => {
 });
 
 describe('hexadecimal', () => {
-  test('hex round-trips in upper and lower case', () => {
-    fc.assert(
+  test('hex round-trips in upper and lower case', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(fromHex(toHex(bytes))).toEqual(bytes);
         expect(fromHex(toHex(bytes).toUpperCase())).toEqual(bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeTextFile, MalformedText } from './text-file.js';
 
@@ -64,9 +64,9 @@ describe('a text file', () => {
     expect(decodeTextFile(Uint8Array.of(0xfc, 0x0d, 0x41), { malformed: 'replace' })).toBe('\uFFFD\nA');
   });
 
-  test('any text that begins with ASCII round-trips in each encoding', () => {
+  test('any text that begins with ASCII round-trips in each encoding', async () => {
     const text = fc.string({ unit: 'grapheme' }).map((rest) => `{${rest.replaceAll('\r', '').replaceAll('\0', '')}}`);
-    fc.assert(
+    await fc.assert(
       fc.property(text, (each) => {
         for (const bytes of [utf8(each), utf16(each, 'le'), utf16(each, 'be')]) expect(decoded(bytes)).toBe(each);
       }),
@@ -74,8 +74,8 @@ describe('a text file', () => {
     );
   });
 
-  test('arbitrary bytes either decode or are refused with a line number', () => {
-    fc.assert(
+  test('arbitrary bytes either decode or are refused with a line number', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {
           expect(typeof decodeTextFile(bytes)).toBe('string');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decode, encode } from './codec.js';
 import { concat, MalformedBytes } from './index.js';
@@ -6,12 +6,12 @@ import { withoutZeroRuns } from './zero-runs.js';
 
 const CODEC = withoutZeroRuns(4_096);
 
-test('any bytes come back, and a run of zeros takes a few', () => {
+test('any bytes come back, and a run of zeros takes a few', async () => {
   const part = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.nat(100).map((length) => new Uint8Array(length)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
       const bytes = concat([Uint8Array.of(1), ...parts]).subarray(1);
       expect(decode(CODEC, encode(CODEC, bytes))).toEqual(bytes);
@@ -22,8 +22,8 @@ test('any bytes come back, and a run of zeros takes a few', () => {
   );
 });
 
-test('other bytes are read or refused', () => {
-  fc.assert(
+test('other bytes are read or refused', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       try {
         return decode(CODEC, bytes).length <= 4_096;

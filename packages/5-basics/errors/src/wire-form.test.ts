@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeError,
@@ -43,8 +43,8 @@ const anyError = fc
   );
 
 describe('the wire form', () => {
-  test('code, message, details, outcome and cause round-trip for every code', () => {
-    fc.assert(
+  test('code, message, details, outcome and cause round-trip for every code', async () => {
+    await fc.assert(
       fc.property(anyError, (error) => {
         const back = decodeError(encodeError(error));
         expect(back).toBeInstanceOf(FlotillaError);
@@ -57,12 +57,12 @@ describe('the wire form', () => {
     );
   });
 
-  test('an encoded error stays within its size limit, however long its texts are', () => {
+  test('an encoded error stays within its size limit, however long its texts are', async () => {
     const text = fc.oneof(
       fc.constantFrom('\u0000', '"', '€', '\ud83d\ude00', 'a').map((unit) => unit.repeat(5000)),
       fc.string({ unit: 'binary', maxLength: 8000 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, fc.constantFrom(1024, 2048, ENCODED_ERROR_BYTES_MAX), (message, detail, bytesMax) => {
         const error = new FlotillaError('InvalidConfig', {
           message,
@@ -120,13 +120,13 @@ describe('an undecodable error becomes Internal with an unknown outcome, and dec
     expect(error.details).toEqual({ reason: 'r' });
   });
 
-  test('arbitrary and mutated bytes always decode to an error', () => {
-    fc.assert(
+  test('arbitrary and mutated bytes always decode to an error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(isErrorCode(decodeError(bytes).code)).toBe(true);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyError, fc.nat(), fc.nat(255), (error, at, value) => {
         const bytes = encodeError(error);
         bytes[at % bytes.length] = value;

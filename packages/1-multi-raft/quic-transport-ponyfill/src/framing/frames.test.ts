@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isQuicError } from '../errors.js';
 import { concatBytes, encodeVarint } from '../http3/varint.js';
@@ -53,8 +53,8 @@ function cut(all: Uint8Array, places: readonly number[]): readonly Uint8Array[] 
 }
 
 describe('control frames', () => {
-  test('survive a round trip, however the bytes are split', () => {
-    fc.assert(
+  test('survive a round trip, however the bytes are split', async () => {
+    await fc.assert(
       fc.property(fc.array(controlFrame, { maxLength: 6 }), fc.array(fc.nat(), { maxLength: 12 }), (frames, places) => {
         const reader = new ControlFrameReader();
         const read: ControlFrame[] = [];
@@ -68,8 +68,8 @@ describe('control frames', () => {
     );
   });
 
-  test('random bytes are refused with a typed error, or wait for more input', () => {
-    fc.assert(
+  test('random bytes are refused with a typed error, or wait for more input', async () => {
+    await fc.assert(
       fc.property(bytes(300), (noise) => {
         const reader = new ControlFrameReader();
         reader.add(noise);
@@ -83,8 +83,8 @@ describe('control frames', () => {
     );
   });
 
-  test('a frame with one changed byte is decoded or refused with a typed error', () => {
-    fc.assert(
+  test('a frame with one changed byte is decoded or refused with a typed error', async () => {
+    await fc.assert(
       fc.property(controlFrame, fc.nat(), fc.nat({ max: 255 }), (frame, place, byte) => {
         const changed = encodeControlFrame(frame);
         changed[place % changed.length] = byte;
@@ -113,8 +113,8 @@ describe('stream frames', () => {
     fc.record({ type: fc.constant('abort' as const), code }),
   );
 
-  test('survive a round trip, however the bytes are split', () => {
-    fc.assert(
+  test('survive a round trip, however the bytes are split', async () => {
+    await fc.assert(
       fc.property(
         fc.nat({ max: 100_000 }),
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 400 }), { maxLength: 8 }),
@@ -142,8 +142,8 @@ describe('stream frames', () => {
     );
   });
 
-  test('random bytes are decoded or refused with a typed error', () => {
-    fc.assert(
+  test('random bytes are decoded or refused with a typed error', async () => {
+    await fc.assert(
       fc.property(bytes(200), (noise) => {
         const reader = new StreamFrameReader(1);
         reader.add(noise);

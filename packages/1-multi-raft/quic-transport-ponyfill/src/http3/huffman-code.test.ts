@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeHuffman } from './huffman-code.js';
 
@@ -43,8 +43,8 @@ describe('Huffman code (RFC 7541)', () => {
     expect(decodeHuffman(bytes(hex))).toBeUndefined();
   });
 
-  test('any input decodes to at most 8/5 of its length, or is refused', () => {
-    fc.assert(
+  test('any input decodes to at most 8/5 of its length, or is refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (coded) => {
         const decoded = decodeHuffman(coded);
         expect(decoded === undefined || decoded.length * 5 <= coded.length * 8).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   Http3Error,
@@ -76,14 +76,14 @@ describe('field sections (RFC 9204, section 4.5)', () => {
     expect(decodeFieldSection(section, 99)).toBeUndefined();
   });
 
-  test('fields survive a round trip', () => {
+  test('fields survive a round trip', async () => {
     const octets = fc.stringMatching(/^[\x21-\xff]{0,300}$/);
     const name = fc.oneof(
       fc.constantFrom(...STATIC_TABLE.map(([known]) => known)),
       fc.stringMatching(/^[a-z-]{1,300}$/),
     );
     const field = fc.oneof(fc.constantFrom(...STATIC_TABLE), fc.tuple(name, octets));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(field, { maxLength: 20 }), (fields) => {
         expect(decodeFieldSection(encodeFieldSection(fields), 1_000_000)).toStrictEqual(
           fields.map(([key, value]) => [key, value]),
@@ -92,8 +92,8 @@ describe('field sections (RFC 9204, section 4.5)', () => {
     );
   });
 
-  test('any input gives fields, a size error or a decompression error', () => {
-    fc.assert(
+  test('any input gives fields, a size error or a decompression error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {
         for (const section of [noise, Uint8Array.of(0, 0, ...noise)]) {
           let code: number | undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CapsuleReader, encodeCloseCapsule, encodeDrainCapsule } from './capsule.js';
 import type { Capsule } from './capsule.js';
@@ -43,8 +43,8 @@ describe('variable-length integers (RFC 9000, section 16)', () => {
     expect(readVarint(bytes('c2197c5eff14e88c'))).toBe(Number(151_288_809_941_952_652n));
   });
 
-  test('every safe integer survives a round trip and uses the shortest form', () => {
-    fc.assert(
+  test('every safe integer survives a round trip and uses the shortest form', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.nat(70_000), fc.maxSafeNat()), (value) => {
         const encoded = encodeVarint(value);
         expect(readVarint(encoded)).toBe(value);
@@ -67,8 +67,8 @@ describe('application error codes (draft-ietf-webtrans-http3, section 4.4)', () 
     expect(toApplicationCode(0)).toBeUndefined();
   });
 
-  test('every code survives a round trip and avoids the values that HTTP/3 reserves', () => {
-    fc.assert(
+  test('every code survives a round trip and avoids the values that HTTP/3 reserves', async () => {
+    await fc.assert(
       fc.property(fc.nat(0xffff_ffff), (code) => {
         const carried = toHttp3Code(code);
         expect((carried - 0x21) % 0x1f).not.toBe(0);
@@ -81,8 +81,8 @@ describe('application error codes (draft-ietf-webtrans-http3, section 4.4)', () 
 });
 
 describe('settings (RFC 9114, section 7.2.4)', () => {
-  test('settings survive a round trip', () => {
-    fc.assert(
+  test('settings survive a round trip', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.tuple(fc.integer({ min: 0x40, max: 2 ** 40 }), fc.maxSafeNat()), { selector: ([id]) => id }),
         (all) => {
@@ -109,7 +109,7 @@ describe('settings (RFC 9114, section 7.2.4)', () => {
 
   test('any input gives settings or a typed error', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
+      fc.property(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         const error = await failure(() => decodeSettings(noise));
         expect(error === undefined || error.scope === 'connection').toBe(true);
       }),
@@ -127,7 +127,7 @@ describe('capsules (RFC 9297, section 3.2)', () => {
 
   test('a close has a code of 32 bits and a reason, in pieces of any size and among unknown capsules', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(0xffff_ffff),
         fc.string({ unit: 'grapheme', maxLength: 200 }),
         fc.integer({ min: 1, max: 40 }),
@@ -165,7 +165,7 @@ describe('capsules (RFC 9297, section 3.2)', () => {
 
   test('any input gives capsules or a typed error', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
+      fc.property(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         const error = await failure(() => all(new CapsuleReader(source(cut(noise, 3)))));
         expect(error === undefined || error.code === H3_MESSAGE_ERROR).toBe(true);
       }),

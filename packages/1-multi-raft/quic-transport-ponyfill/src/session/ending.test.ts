@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CLOSE_KINDS } from '../framing/control-frames.js';
 import { closeInfo, endingOf, peerEnding, quicClose, quicEndingOf } from './ending.js';
 
 describe('close info', () => {
-  test('is the same in CONNECTION_CLOSE and on the control stream', () => {
-    fc.assert(
+  test('is the same in CONNECTION_CLOSE and on the control stream', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...CLOSE_KINDS),
         fc.nat({ max: 0xffff_ffff }),
@@ -22,8 +22,8 @@ describe('close info', () => {
     );
   });
 
-  test('has a reason of at most 1,024 bytes, cut between characters', () => {
-    fc.assert(
+  test('has a reason of at most 1,024 bytes, cut between characters', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 2_000 }), (reason) => {
         const cut = closeInfo({ reason });
         const { length } = new TextEncoder().encode(cut.reason);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, describe, expect, test } from 'vitest';
 import { isQuicError } from '../errors.js';
 import { type ReceiveWindow, ReceiveWindows, type WindowBounds } from './receive-window.js';
@@ -55,8 +55,8 @@ function held(stream: Stream): number {
 }
 
 describe('receive windows (RFC 9000 section 4.1)', () => {
-  test('never exceed the limits of the session or of a stream', () => {
-    fc.assert(
+  test('never exceed the limits of the session or of a stream', async () => {
+    await fc.assert(
       fc.property(bounds, fc.array(step, { maxLength: 200 }), (bound, steps) => {
         const windows = new ReceiveWindows(bound);
         const streams = Array.from({ length: STREAMS }, () => opened(windows, bound));
@@ -87,8 +87,8 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     );
   });
 
-  test('a stream that is read makes progress, whatever the others buffer', () => {
-    fc.assert(
+  test('a stream that is read makes progress, whatever the others buffer', async () => {
+    await fc.assert(
       fc.property(bounds, fc.array(step, { maxLength: 100 }), (bound, steps) => {
         const windows = new ReceiveWindows(bound);
         const streams = Array.from({ length: STREAMS }, () => opened(windows, bound));

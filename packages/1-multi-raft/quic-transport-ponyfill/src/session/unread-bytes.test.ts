@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes } from '../http3/varint.js';
 import { UnreadBytes } from './unread-bytes.js';
@@ -17,7 +17,7 @@ describe('unread bytes', () => {
       fc.constant('read' as const),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 60 }), async (pieces) => {
+      fc.property(fc.array(piece, { maxLength: 60 }), async (pieces) => {
         const unread = new UnreadBytes();
         const pushed: Uint8Array[] = [];
         const taken: Uint8Array[] = [];

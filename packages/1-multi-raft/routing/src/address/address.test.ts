@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   canonicalAddress,
@@ -80,7 +80,7 @@ describe('the canonical form', () => {
     `ws://${'a.'.repeat(127)}a:1`,
   ])('%j is refused', (text) => expect(() => canonicalAddress(text)).toThrow('InvalidArgument'));
 
-  test('any text either parses or is refused with a typed error, and canonicalizing is idempotent', () => {
+  test('any text either parses or is refused with a typed error, and canonicalizing is idempotent', async () => {
     const host = fc.oneof(
       fc.ipV4(),
       fc.ipV6().map((ip) => `[${ip}]`),
@@ -94,7 +94,7 @@ describe('the canonical form', () => {
         .tuple(fc.constantFrom('ws', 'WSS', 'quic', 'mem', ''), host, fc.oneof(fc.nat(70_000).map(String), fc.string()))
         .map(([scheme, name, port]) => `${scheme}://${name}:${port}`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (each) => {
         try {
           const canonical = canonicalAddress(each);
@@ -107,8 +107,8 @@ describe('the canonical form', () => {
     );
   });
 
-  test('any IPv6 text has the canonical form that the URL standard gives it', () => {
-    fc.assert(
+  test('any IPv6 text has the canonical form that the URL standard gives it', async () => {
+    await fc.assert(
       fc.property(fc.ipV6(), (ip) => {
         expect(parseAddress(`ws://[${ip}]:1`).host).toBe(new URL(`ws://[${ip}]:1`).hostname.slice(1, -1));
       }),
@@ -145,7 +145,7 @@ describe('the total order', () => {
     expect(sortedAddresses(ordered.toReversed())).toEqual(ordered);
   });
 
-  test('the order is antisymmetric and transitive, and 0 only for equal addresses', () => {
+  test('the order is antisymmetric and transitive, and 0 only for equal addresses', async () => {
     const address = fc
       .tuple(
         fc.constantFrom('ws', 'wss', 'quic'),
@@ -157,7 +157,7 @@ describe('the total order', () => {
         fc.integer({ min: 1, max: 65_535 }),
       )
       .map(([scheme, host, port]) => parseAddress(`${scheme}://${host}:${port}`));
-    fc.assert(
+    await fc.assert(
       fc.property(address, address, address, (a, b, c) => {
         expect(Math.sign(compareAddresses(a, b)) + Math.sign(compareAddresses(b, a))).toBe(0);
         expect(compareAddresses(a, b) === 0).toBe(a.text === b.text);

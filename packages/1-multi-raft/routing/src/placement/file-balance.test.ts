@@ -1,5 +1,5 @@
 import { sum } from '@flotilla/bytes/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeMemory, PlannedMove, ReplicaPlanInput } from '../index.js';
 import { DISK_QUOTA, ReplicaPlan, targetsAfter } from '../internal.js';
@@ -173,25 +173,25 @@ describe('any cluster with files', () => {
     movingMax: fc.constantFrom(1, 2, 3, 4),
   };
 
-  test('no node ends with more than 1.25 times the mean, if a new placement of all groups would reach 1.2', () => {
+  test('no node ends with more than 1.25 times the mean, if a new placement of all groups would reach 1.2', async () => {
     const property = fc.property(fc.record(fields), (setup) => {
       const cluster = new GrownCluster(setup);
       cluster.settle();
       if (fullestIfPlacedAnew(setup) <= 1.2) expect(cluster.fullest).toBeLessThanOrEqual(1.25);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  test('moves for bytes, counts and load come to rest with a small disk too', () => {
+  test('moves for bytes, counts and load come to rest with a small disk too', async () => {
     const smallDisk = fc.constantFrom(0.3, 1, 2, 3);
     const property = fc.property(fc.record({ ...fields, smallDisk }), (setup) => {
       expect(() => new GrownCluster(setup).settle()).not.toThrow();
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  test('groups that keep growing at changing rates cause few moves', () => {
-    const rates = fc.infiniteStream(fc.integer({ min: 0, max: 20 }));
+  test('groups that keep growing at changing rates cause few moves', async () => {
+    const rates = fc.iterator(fc.integer({ min: 0, max: 20 }));
     const property = fc.property(fc.record(fields), rates, (setup, rate) => {
       const cluster = new GrownCluster(setup);
       cluster.settle();
@@ -202,6 +202,6 @@ describe('any cluster with files', () => {
       }
       expect(moves).toBeLessThanOrEqual(2 * setup.sizes.length);
     });
-    fc.assert(property, { numRuns: RUNS.numRuns / 4 });
+    await fc.assert(property, { numRuns: RUNS.numRuns / 4 });
   });
 });

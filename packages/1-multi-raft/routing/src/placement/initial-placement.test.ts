@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { initialRoutingTable } from '../index.js';
 import { initialPlacement, routingTableFault } from '../internal.js';
@@ -30,9 +30,9 @@ describe('initial placement', () => {
     }
   });
 
-  test('the table is valid, and each group has the replication factor or uses all nodes', () => {
+  test('the table is valid, and each group has the replication factor or uses all nodes', async () => {
     const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 99 }), { minLength: 1, maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         nodes,
         fc.integer({ min: 1, max: 20 }),

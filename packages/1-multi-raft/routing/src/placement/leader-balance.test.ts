@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type LeaderTransfer, type LedGroup, planLeaderTransfers } from '../index.js';
 
@@ -92,13 +92,13 @@ describe('leader balancing', () => {
     expect(planLeaderTransfers(groups, { eligible: new Set([1, 2]), transfersMax: ALL })).toEqual([]);
   });
 
-  test('if all nodes vote in all groups, repeated small plans balance leaders to within one', () => {
+  test('if all nodes vote in all groups, repeated small plans balance leaders to within one', async () => {
     const cluster = fc.record({
       nodes: fc.integer({ min: 1, max: 7 }),
       leaders: fc.array(fc.nat(6), { maxLength: 40 }),
       transfersMax: fc.integer({ min: 1, max: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cluster, ({ nodes, leaders, transfersMax }) => {
         const ids = Array.from({ length: nodes }, (_, at) => at + 1);
         const groups = leaders.map((leader, at) => ({ group: at + 1, leader: (leader % nodes) + 1, voters: ids }));
@@ -119,13 +119,13 @@ describe('leader balancing', () => {
     expect(plan).toEqual([{ group: 2, from: 3, to: 2 }]);
   });
 
-  test('for any voters, balancing converges to the best possible spread and never worsens it', () => {
+  test('for any voters, balancing converges to the best possible spread and never worsens it', async () => {
     const group = fc.record({
       voters: fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 }),
       leader: fc.nat(2),
     });
     const ids = [1, 2, 3, 4];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(group, { maxLength: 6 }), fc.integer({ min: 1, max: 5 }), (list, transfersMax) => {
         const groups = list.map(({ voters, leader }, at) => ({
           group: at + 1,

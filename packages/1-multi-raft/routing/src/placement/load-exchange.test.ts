@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type LoadPiece, planLoadExchange } from '../internal.js';
 
@@ -43,12 +43,12 @@ describe('relieving the hottest node', () => {
     ]);
   });
 
-  test('exchanges terminate, never raise the peak load, and keep counts within one of each other', () => {
+  test('exchanges terminate, never raise the peak load, and keep counts within one of each other', async () => {
     const cluster = fc.record({
       nodes: fc.integer({ min: 1, max: 6 }),
       loads: fc.array(fc.nat(1000), { maxLength: 30 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cluster, ({ nodes, loads }) => {
         const ids = Array.from({ length: nodes }, (_, at) => at + 1);
         let pieces = loads.map((load, at) => piece(at + 1, (at % nodes) + 1, load));

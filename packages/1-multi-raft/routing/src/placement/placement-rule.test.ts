@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type GroupPlacement,
@@ -119,8 +119,8 @@ describe('any cluster', () => {
   const subsets = (ids: readonly number[]): number[][] =>
     ids.reduce<number[][]>((all, id) => [...all, ...all.map((subset) => [...subset, id])], [[]]);
 
-  test('every group ends up surviving the loss of a zone, if any placement allows that', () => {
-    fc.assert(
+  test('every group ends up surviving the loss of a zone, if any placement allows that', async () => {
+    await fc.assert(
       fc.property(anyCluster, (drawn) => {
         const { replicationFactor, places } = drawn;
         const all = subsets(places.map((_, at) => at + 1));
@@ -136,8 +136,8 @@ describe('any cluster', () => {
     );
   });
 
-  test('planning converges, and no move fills a node above 80 % or takes a voter from a data group', () => {
-    fc.assert(
+  test('planning converges, and no move fills a node above 80 % or takes a voter from a data group', async () => {
+    await fc.assert(
       fc.property(anyCluster, fc.subarray([1, 2]), (drawn, dead) => {
         settled({ ...clusterOf(drawn, true), dead }, (before, after) => {
           for (const [group, { voters }] of [...after.groups.entries()].slice(1)) {
@@ -150,8 +150,8 @@ describe('any cluster', () => {
     );
   });
 
-  test('a node stays above 90 % only if none of its replicas fits elsewhere', () => {
-    fc.assert(
+  test('a node stays above 90 % only if none of its replicas fits elsewhere', async () => {
+    await fc.assert(
       fc.property(anyCluster, (drawn) => {
         const cluster = settled(clusterOf(drawn, true));
         for (const { voters, bytes = 0 } of cluster.groups) {
@@ -165,8 +165,8 @@ describe('any cluster', () => {
     );
   });
 
-  test('groups still survive the loss of a zone after a node that shares its zone is removed', () => {
-    fc.assert(
+  test('groups still survive the loss of a zone after a node that shares its zone is removed', async () => {
+    await fc.assert(
       fc.property(anyCluster, (drawn) => {
         const [first, ...others] = drawn.places;
         fc.pre(drawn.replicationFactor === 3 && others.length >= 3 && others.some(({ zone }) => zone === first?.zone));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type ClusterTopology,
@@ -215,8 +215,8 @@ describe('any cluster', () => {
       return { input: inputOf(cluster, { replicationFactor, movingMax, labels }), dead };
     });
 
-  test('without failure domains, the fewest moves balance replicas to within one at the replication factor', () => {
-    fc.assert(
+  test('without failure domains, the fewest moves balance replicas to within one at the replication factor', async () => {
+    await fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
         const { input, moves } = settled({ ...start, labels: new Map() });
         expect(spread(loads(input))).toBeLessThanOrEqual(1);
@@ -231,8 +231,8 @@ describe('any cluster', () => {
     );
   });
 
-  test('each group ends up in as many failure domains as possible', () => {
-    fc.assert(
+  test('each group ends up in as many failure domains as possible', async () => {
+    await fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
         const { input } = settled(start);
         const domainOf = (node: number): string | number => input.labels?.get(node)?.[0] ?? node;
@@ -245,8 +245,8 @@ describe('any cluster', () => {
     );
   });
 
-  test('no plan removes a live voter from a degraded group, moves two replicas of a group, or moves too many groups', () => {
-    fc.assert(
+  test('no plan removes a live voter from a degraded group, moves two replicas of a group, or moves too many groups', async () => {
+    await fc.assert(
       fc.property(anyCluster, ({ input: start, dead }) => {
         const input = away({ ...start, dead: new Set(dead) }, ...dead);
         const moves = planReplicaMoves(input);

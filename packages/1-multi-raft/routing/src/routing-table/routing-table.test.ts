@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { groupOfVshard, initialRoutingTable, type RoutingTable } from '../index.js';
 import {
@@ -109,7 +109,7 @@ describe('vShards and groups', () => {
     expect(createRoutingTable([group], uniformVshardMap(1)).version).toBe(1);
   });
 
-  test('the table version never decreases under any changes', () => {
+  test('the table version never decreases under any changes', async () => {
     const change = fc.oneof(
       fc.tuple(fc.nat(5), fc.nat(20), fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { maxLength: 3 })).map(
         ([group, confIndex, ids]) =>
@@ -122,7 +122,7 @@ describe('vShards and groups', () => {
             withVshardMoved(before, vshard, group),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change), (changes) => {
         let now = table;
         for (const each of changes) {

@@ -1,5 +1,5 @@
 import { crc32c, utf8Encode } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { VSHARD_COUNT, vshardOfKey } from '../index.js';
 import { uniformVshardMap } from '../internal.js';
@@ -17,8 +17,8 @@ describe('the vShard of a key', () => {
     for (const key of [7, [1], undefined]) expect(() => vshardOfKey(key as never)).toThrow('key must be text or');
   });
 
-  test('the vShard of any key is between 0 and 1023', () => {
-    fc.assert(
+  test('the vShard of any key is between 0 and 1023', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (key) => {
         const vshard = vshardOfKey(key);
         expect(Number.isInteger(vshard) && vshard >= 0 && vshard < VSHARD_COUNT).toBe(true);
@@ -41,9 +41,9 @@ describe('the vShard of a key', () => {
     },
   );
 
-  test('keys with the same hash tag share a vShard', () => {
+  test('keys with the same hash tag share a vShard', async () => {
     const part = fc.string().filter((text) => !text.includes('{') && !text.includes('}'));
-    fc.assert(
+    await fc.assert(
       fc.property(
         part,
         fc.string({ minLength: 1 }).filter((text) => !/[{}]/.test(text)),

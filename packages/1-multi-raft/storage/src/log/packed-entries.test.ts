@@ -1,6 +1,6 @@
 import { crc32c } from '@flotilla/bytes';
 import { type Entry, EntryType } from '@flotilla/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PackedEntries } from './packed-entries.js';
 
@@ -27,8 +27,8 @@ const step = fc.record({
   cut: fc.nat(2_000),
 });
 
-test('behaves as an array of entries, and clones do not affect each other', () => {
-  fc.assert(
+test('behaves as an array of entries, and clones do not affect each other', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 15 }), (steps) => {
       const original = { packed: new PackedEntries(), model: [] as Entry[] };
       const lists = [original];

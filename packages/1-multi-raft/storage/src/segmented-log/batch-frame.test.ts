@@ -1,5 +1,5 @@
 import { ByteWriter } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SECTOR_BYTES } from '../files.js';
 import { batchSectors, beginBatch, isBatchWhole, payloadOf, readBatchHeader, sealBatch, tagOf } from './batch-frame.js';
@@ -18,8 +18,8 @@ const sequences = fc.oneof(
 );
 
 describe('the frame of a batch', () => {
-  test('a payload of any length and content round-trips', () => {
-    fc.assert(
+  test('a payload of any length and content round-trips', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 3000 }), sequences, (payload, sequence) => {
         const bytes = framed(payload, sequence);
         const header = readBatchHeader(bytes.subarray(0, SECTOR_BYTES));
@@ -42,8 +42,8 @@ describe('the frame of a batch', () => {
       }
     }
   });
-  test('every sector of a batch is non-zero and carries the tag of that batch', () => {
-    fc.assert(
+  test('every sector of a batch is non-zero and carries the tag of that batch', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 100_000 }), sequences, (length, sequence) => {
         const bytes = framed(new Uint8Array(length), sequence);
         expect(bytes.length).toBe(batchSectors(length) * SECTOR_BYTES);

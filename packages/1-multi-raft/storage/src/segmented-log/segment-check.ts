@@ -52,7 +52,10 @@ async function check(segment: Segment, isFree: boolean, checked: CheckedLog): Pr
   decodeSegmentHeader(await new SegmentReader(handle, SECTOR_BYTES).fill(0, SECTOR_BYTES), path);
   if (isFree) return;
   const reader = new SegmentReader(handle, end);
-  if (header.state === 'compacted') return void (await readCompacted(header, reader, () => undefined));
+  if (header.state === 'compacted') {
+    await readCompacted(header, reader, () => undefined);
+    return;
+  }
   const scan = await scanLogSegment(reader, end, sequenceBefore, () => undefined);
   if (scan.end !== end || scan.repairedAt !== undefined) throw corrupt(path, scan.end, 'a batch is incomplete');
   const piece = new Uint8Array(PIECE_BYTES);

@@ -1,6 +1,6 @@
 import { parseIpv4, parseIpv6 } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatAddress, ipv6Text, isLoopbackAddress, parseAddress } from './address.js';
 
@@ -74,14 +74,14 @@ describe('invalid addresses', () => {
     });
   }
 
-  test('any text is an address or refused with a typed error', () => {
+  test('any text is an address or refused with a typed error', async () => {
     const host = fc.oneof(
       fc.string(),
       fc.ipV6().map((ip) => `[${ip}]`),
       fc.constantFrom('a.b', '1.2.3.4', 'h'),
     );
     const port = fc.oneof(fc.string({ maxLength: 3 }), fc.nat(70_000));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),
@@ -135,15 +135,15 @@ describe('loopback', () => {
   });
 });
 
-test('an IPv6 address survives a round trip', () => {
-  fc.assert(
+test('an IPv6 address survives a round trip', async () => {
+  await fc.assert(
     fc.property(fc.ipV6(), (text) => {
       const groups = parseIpv6(text);
       expect(groups).toHaveLength(8);
       expect(parseIpv6(ipv6Text(groups ?? []))).toEqual(groups);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.ipV4(), (text) => {
       expect(parseIpv4(text)?.join('.')).toBe(text);
     }),

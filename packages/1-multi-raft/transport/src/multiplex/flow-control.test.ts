@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Net, type Side } from '../../test/memory-net.js';
 import { uniformDelay } from '../memory.js';
@@ -127,7 +127,7 @@ test('after any bursts and pauses every frame arrives, with no traffic the other
     mbit: fc.constantFrom(1, 50, 10_000, 10_000),
   });
   const bursts = fc.array(burst, { minLength: 3, maxLength: 8 });
-  const property = fc.asyncProperty(fc.constantFrom(2, 40, 600), bursts, async (roundTripMs, steps) => {
+  const property = fc.property(fc.constantFrom(2, 40, 600), bursts, async (roundTripMs, steps) => {
     const { net, a, b, msUntil } = await link(10_000, roundTripMs);
     let sent = 0;
     for (const { frames, bytes, priority, gapMs, pauseMs, mbit } of steps) {

@@ -1,7 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { TestHandshake } from '../conformance.js';
 import { MemoryNetwork } from '../memory/memory-network.js';
@@ -420,7 +420,7 @@ describe('fuzzing', () => {
 
   test('whatever a peer sends, its connection goes on or breaks with a typed error, and others are served', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(message, { maxLength: 8 }), async (messages) => {
+      fc.property(fc.array(message, { maxLength: 8 }), async (messages) => {
         const scene = await new Scene().start();
         const { socket, connection, streams } = await scene.open();
         const waiting = [

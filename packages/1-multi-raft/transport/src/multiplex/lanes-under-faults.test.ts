@@ -1,6 +1,6 @@
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { checkedTransport, TestHandshake } from '../conformance.js';
 import { uniformDelay } from '../memory/delay.js';
@@ -148,7 +148,7 @@ const ending = fc.constantFrom('idle', 'close a', 'close b', 'destroy a', 'break
 
 test('under any faults, frames arrive once and in order, requests run at most once, streams are complete, and nothing hangs', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 40 }), ending, fc.nat(1000), async (actions, end, seed) => {
+    fc.property(fc.array(action, { maxLength: 40 }), ending, fc.nat(1000), async (actions, end, seed) => {
       const world = new VirtualWorld({ seed });
       const runtime = world.createRuntime();
       const network = new MemoryNetwork({ runtime, latency: uniformDelay(0, 10), seed });

@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   encodeControlPush,
@@ -24,24 +24,24 @@ const part = fc.option(fc.uint8Array(), { nil: undefined });
 const controlPush = fc.record({ clusterEpoch: count, index: count, topology: part, routing: part });
 
 describe('round trips', () => {
-  test('host heartbeats round-trip', () => {
-    fc.assert(
+  test('host heartbeats round-trip', async () => {
+    await fc.assert(
       fc.property(hostHeartbeat, (each) => {
         expect(decodeHostHeartbeat(encodeHostHeartbeat(each))).toEqual(each);
       }),
     );
   });
 
-  test('control pushes round-trip', () => {
-    fc.assert(
+  test('control pushes round-trip', async () => {
+    await fc.assert(
       fc.property(controlPush, (each) => {
         expect(decodeControlPush(encodeControlPush(each))).toEqual(each);
       }),
     );
   });
 
-  test('opaque frames round-trip', () => {
-    fc.assert(
+  test('opaque frames round-trip', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (body) => {
         expect(opaqueFrameBody(encodeOpaqueFrame(body))).toEqual(body);
       }),
@@ -50,9 +50,9 @@ describe('round trips', () => {
 });
 
 describe('the first byte names the kind', () => {
-  test('frameKind identifies each kind of frame', () => {
+  test('frameKind identifies each kind of frame', async () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
-    encoder.add(1, 0, fc.sample(heartbeat, 1)[0] as never);
+    encoder.add(1, 0, (await fc.sample(heartbeat, { numRuns: 1 }))[0] as never);
     expect(encoder.finish(1).map(frameKind)).toEqual([FrameKind.RaftBatch]);
     const beat = { hostEpoch: 1, clusterEpoch: 1, sequence: 1, echo: 0, topologyVersion: 1, routingVersion: 1 };
     expect(frameKind(encodeHostHeartbeat(beat))).toBe(FrameKind.HostHeartbeat);
@@ -79,13 +79,13 @@ describe('bad bytes are refused with a typed error', () => {
     }
   }
 
-  test('arbitrary and mutated frames either decode or are refused with a typed error', () => {
+  test('arbitrary and mutated frames either decode or are refused with a typed error', async () => {
     const frames = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       mutated(hostHeartbeat.map(encodeHostHeartbeat)),
       mutated(controlPush.map(encodeControlPush)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(frames, (bytes) => {
         for (const decode of decoders) decodesOrRefuses(decode, bytes);
       }),

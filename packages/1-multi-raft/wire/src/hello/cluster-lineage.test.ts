@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLaterIncarnation, nextIncarnation } from '../internal.js';
 
@@ -8,8 +8,8 @@ const random = fc.uint8Array({ minLength: 5, maxLength: 5 });
 const NOW = Date.UTC(2027, 0);
 
 describe('incarnations of a cluster', () => {
-  test('the next incarnation is later than all earlier ones, and keeps the cluster’s identity', () => {
-    fc.assert(
+  test('the next incarnation is later than all earlier ones, and keeps the cluster’s identity', async () => {
+    await fc.assert(
       fc.property(clusterId, fc.array(random, { minLength: 1, maxLength: 20 }), (first, steps) => {
         const ids = [first];
         for (const bytes of steps) ids.push(nextIncarnation(ids.at(-1)!, () => bytes));
@@ -24,9 +24,9 @@ describe('incarnations of a cluster', () => {
     );
   });
 
-  test('with a clock, a new incarnation is later than all earlier ones, whichever it descends from', () => {
+  test('with a clock, a new incarnation is later than all earlier ones, whichever it descends from', async () => {
     const steps = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 2 ** 36 }), random), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(clusterId, fc.array(random, { maxLength: 3 }), steps, (first, withoutClock, withClock) => {
         // The high bits are those of a random id: far from a stamp, and from the end of their quarter.
         const ids = [`${first.slice(0, 17)}7${first.slice(18)}`];
@@ -53,8 +53,8 @@ describe('incarnations of a cluster', () => {
     expect(isLaterIncarnation(next(stamped, 0), stamped)).toBe(true);
   });
 
-  test('a cluster id is not later than itself, nor than that of another cluster', () => {
-    fc.assert(
+  test('a cluster id is not later than itself, nor than that of another cluster', async () => {
+    await fc.assert(
       fc.property(clusterId, clusterId, (one, other) => {
         expect(isLaterIncarnation(one, one)).toBe(false);
         fc.pre(one.slice(0, 16) !== other.slice(0, 16));

@@ -1,6 +1,6 @@
 import { ByteWriter, toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeHello,
@@ -47,21 +47,21 @@ const simple: Hello = {
 };
 
 describe('a hello', () => {
-  test('a hello round-trips', () => {
-    fc.assert(
+  test('a hello round-trips', async () => {
+    await fc.assert(
       fc.property(hello, (each) => {
         expect(decodeHello(encodeHello(each))).toEqual(each);
       }),
     );
   });
 
-  test('a hello carries the known folder ids as an extension', () => {
+  test('a hello carries the known folder ids as an extension', async () => {
     const folders = new Map([
       [1, '0102030405060708'],
       [300, 'f1f2f3f4f5f6f7f8'],
     ]);
     const withFolders = hello.map((each) => ({ ...each, folders }));
-    fc.assert(
+    await fc.assert(
       fc.property(withFolders, (each) => {
         expect(toHex(encodeHello(each))).toMatch(/010113010102030405060708ac02f1f2f3f4f5f6f7f8$/);
         expect(decodeHello(encodeHello(each))).toEqual(each);
@@ -69,7 +69,7 @@ describe('a hello', () => {
     );
   });
 
-  test('arbitrary and mutated hellos either decode or are refused with a typed error', () => {
+  test('arbitrary and mutated hellos either decode or are refused with a typed error', async () => {
     const decodesOrRefuses = (bytes: Uint8Array): void => {
       try {
         decodeHello(bytes);
@@ -81,8 +81,8 @@ describe('a hello', () => {
         ).toBe(true);
       }
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), decodesOrRefuses));
-    fc.assert(
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), decodesOrRefuses));
+    await fc.assert(
       fc.property(
         mutated(hello.map((each) => encodeHello({ ...each, folders: new Map([[1, '0'.repeat(16)]]) }))),
         decodesOrRefuses,
@@ -146,8 +146,8 @@ describe('versions', () => {
     .tuple(fc.integer({ min: 1, max: 20 }), fc.nat(10))
     .map(([min, more]) => ({ min, max: min + more }));
 
-  test('both sides choose the highest common version; without one, IncompatibleVersion names both ranges', () => {
-    fc.assert(
+  test('both sides choose the highest common version; without one, IncompatibleVersion names both ranges', async () => {
+    await fc.assert(
       fc.property(range, range, (ours, theirs) => {
         const common = Array.from({ length: 40 }, (_, version) => version).filter(
           (version) => version >= ours.min && version <= ours.max && version >= theirs.min && version <= theirs.max,
@@ -182,8 +182,8 @@ describe('a refusal', () => {
     expect(encodeRefusal('\u0000'.repeat(10_000)).length).toBeLessThanOrEqual(HELLO_BYTES_MAX);
   });
 
-  test('an undecodable refusal becomes Internal, and decoding never throws', () => {
-    fc.assert(
+  test('an undecodable refusal becomes Internal, and decoding never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(decodeRefusal(bytes).code).toBe('Internal');
       }),

@@ -1,6 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Message, MessageType } from '@flotilla/raft-core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeRaftBatch, RaftBatchEncoder } from '../index.js';
 import { FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX } from '../internal.js';
@@ -55,8 +55,8 @@ function inFrameOrder<T extends { readonly message: Message }>(items: readonly T
 }
 
 describe('identity', () => {
-  test('messages of any type and group round-trip', () => {
-    fc.assert(
+  test('messages of any type and group round-trip', async () => {
+    await fc.assert(
       fc.property(batchItems, fc.maxSafeNat(), (items, epoch) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
         for (const { group, incarnation, message } of items) encoder.add(group, incarnation, message);
@@ -80,8 +80,8 @@ describe('identity', () => {
     );
   });
 
-  test('a decoded batch encodes to the same bytes', () => {
-    fc.assert(
+  test('a decoded batch encodes to the same bytes', async () => {
+    await fc.assert(
       fc.property(batchItems, (items) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
         for (const { group, incarnation, message } of items) encoder.add(group, incarnation, message);
@@ -94,8 +94,8 @@ describe('identity', () => {
     );
   });
 
-  test('at any frame size, all messages arrive once and in order', () => {
-    fc.assert(
+  test('at any frame size, all messages arrive once and in order', async () => {
+    await fc.assert(
       fc.property(batchItems, fc.integer({ min: 200, max: 600 }), (items, targetBytes) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2, targetBytes });
         for (const { group, incarnation, message } of items) encoder.add(group, incarnation, message);
@@ -168,9 +168,9 @@ describe('frames', () => {
     for (const frame of frames) expect(frame.length).toBeLessThanOrEqual(FRAME_BYTES_MAX);
   });
 
-  test('the largest accepted message fills a frame exactly to the limit', () => {
+  test('the largest accepted message fills a frame exactly to the limit', async () => {
     const sizes = fc.integer({ min: 900, max: 1100 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.maxSafeNat(), (size, epoch) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2, targetBytes: 500, frameBytesMax: 1000 });
         try {
@@ -249,9 +249,9 @@ describe('bad bytes', () => {
     }
   }
 
-  test('any bytes decode or are refused with a typed error', () => {
+  test('any bytes decode or are refused with a typed error', async () => {
     const begin = fc.constantFrom([], [1], [1, 1], [1, 1, 0, 1, 2], [1, 1, 0, 1, 2, 0, 0]);
-    fc.assert(
+    await fc.assert(
       fc.property(begin, fc.uint8Array({ maxLength: 120 }), (start, bytes) =>
         decodesOrRefuses(Uint8Array.from([...start, ...bytes])),
       ),
@@ -259,12 +259,12 @@ describe('bad bytes', () => {
     );
   });
 
-  test('changed frames decode or are refused with a typed error', () => {
-    fc.assert(fc.property(mutated(validFrame), decodesOrRefuses), { numRuns: 2000 });
+  test('changed frames decode or are refused with a typed error', async () => {
+    await fc.assert(fc.property(mutated(validFrame), decodesOrRefuses), { numRuns: 2000 });
   });
 
-  test('a truncated frame, or one with trailing bytes, is refused', () => {
-    fc.assert(
+  test('a truncated frame, or one with trailing bytes, is refused', async () => {
+    await fc.assert(
       fc.property(validFrame, fc.nat(), (frame, at) => {
         expect(() => decodeRaftBatch(frame.subarray(0, at % frame.length))).toThrow('MalformedFrame');
         expect(() => decodeRaftBatch(Uint8Array.from([...frame, 0]))).toThrow('MalformedFrame');
@@ -289,8 +289,8 @@ describe('bad bytes', () => {
     expect(() => decodeRaftBatch(Uint8Array.from(bytes))).toThrow(reason);
   });
 
-  test('heartbeat columns of any shape round-trip', () => {
-    fc.assert(
+  test('heartbeat columns of any shape round-trip', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.maxSafeNat(), fc.maxSafeNat(), heartbeat), { minLength: 1, maxLength: 50 }),
         (rows) => {

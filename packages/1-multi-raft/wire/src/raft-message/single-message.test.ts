@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { message, mutated } from '../../test/arbitraries.js';
 import { decodeRaftMessage, encodeRaftMessage } from '../index.js';
 
 const VOTE = Uint8Array.of(1, 2, 5, 3, 0, 1, 7);
 
-test('a single message is decoded as it was encoded', () => {
-  fc.assert(
+test('a single message is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(message, (one) => {
       expect(decodeRaftMessage(encodeRaftMessage(one))).toEqual(one);
     }),
@@ -22,7 +22,7 @@ test('a local message cannot be encoded', () => {
   expect(() => encodeRaftMessage({ ...decodeRaftMessage(VOTE), type: 0 })).toThrow('sent between nodes');
 });
 
-test('damaged bytes give a message or a typed error', () => {
+test('damaged bytes give a message or a typed error', async () => {
   const outcomeOf = (bytes: Uint8Array): unknown => {
     try {
       decodeRaftMessage(bytes);
@@ -31,7 +31,7 @@ test('damaged bytes give a message or a typed error', () => {
       return (error as { code?: string }).code;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(mutated(message.map(encodeRaftMessage)), (bytes) => {
       expect(['decoded', 'MalformedFrame', 'IncompatibleVersion']).toContain(outcomeOf(bytes));
     }),

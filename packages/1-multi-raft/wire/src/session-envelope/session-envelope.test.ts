@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '../index.js';
 import { count, mutated } from '../../test/arbitraries.js';
@@ -21,8 +21,8 @@ const envelope: fc.Arbitrary<SessionEnvelope> = fc.oneof(
 );
 
 describe('a session envelope', () => {
-  test('a session envelope round-trips', () => {
-    fc.assert(
+  test('a session envelope round-trips', async () => {
+    await fc.assert(
       fc.property(envelope, (each) => {
         expect(decodeSessionEnvelope(encodeSessionEnvelope(each))).toEqual(each);
       }),
@@ -36,9 +36,9 @@ describe('a session envelope', () => {
     expect(back.kind === 'bare' && back.command.buffer === bytes.buffer).toBe(true);
   });
 
-  test('arbitrary and mutated envelopes either decode or are refused with a typed error', () => {
+  test('arbitrary and mutated envelopes either decode or are refused with a typed error', async () => {
     const some = fc.oneof(fc.uint8Array({ maxLength: 80 }), mutated(envelope.map(encodeSessionEnvelope)));
-    fc.assert(
+    await fc.assert(
       fc.property(some, (bytes) => {
         try {
           decodeSessionEnvelope(bytes);

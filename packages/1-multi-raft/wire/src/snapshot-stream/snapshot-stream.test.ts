@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   encodeSnapshotStreamAnswer,
@@ -33,36 +33,36 @@ const answer: fc.Arbitrary<SnapshotStreamAnswer> = fc.record({
 });
 
 describe('a snapshot’s stream', () => {
-  test('the header of a snapshot stream round-trips', () => {
-    fc.assert(
+  test('the header of a snapshot stream round-trips', async () => {
+    await fc.assert(
       fc.property(header, (each) => {
         expect(decodeSnapshotStreamHeader(encodeSnapshotStreamHeader(each))).toEqual(each);
       }),
     );
   });
 
-  test('the header of a streamed snapshot ends with the size of its files and its id', () => {
-    const [stored] = fc.sample(header, 1);
+  test('the header of a streamed snapshot ends with the size of its files and its id', async () => {
+    const [stored] = await fc.sample(header, { numRuns: 1 });
     const bytes = encodeSnapshotStreamHeader({ ...stored!, restoredBytes: 5, streamedId: 300 });
     expect([...bytes]).toEqual([...encodeSnapshotStreamHeader(stored!), 5, 0xac, 0x02]);
     expect(decodeSnapshotStreamHeader(bytes).streamedId).toBe(300);
   });
 
-  test('the answer to a snapshot stream round-trips', () => {
-    fc.assert(
+  test('the answer to a snapshot stream round-trips', async () => {
+    await fc.assert(
       fc.property(answer, (each) => {
         expect(decodeSnapshotStreamAnswer(encodeSnapshotStreamAnswer(each))).toEqual(each);
       }),
     );
   });
 
-  test('arbitrary and mutated bytes either decode or are refused with a typed error', () => {
+  test('arbitrary and mutated bytes either decode or are refused with a typed error', async () => {
     const some = fc.oneof(
       fc.uint8Array({ maxLength: 80 }),
       mutated(header.map(encodeSnapshotStreamHeader)),
       mutated(answer.map(encodeSnapshotStreamAnswer)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(some, (bytes) => {
         for (const decode of [decodeSnapshotStreamHeader, decodeSnapshotStreamAnswer]) {
           try {
@@ -78,8 +78,8 @@ describe('a snapshot’s stream', () => {
     );
   });
 
-  test('a header needs an offset within the content, and a MsgSnap', () => {
-    const [good] = fc.sample(header, 1);
+  test('a header needs an offset within the content, and a MsgSnap', async () => {
+    const [good] = await fc.sample(header, { numRuns: 1 });
     if (good === undefined) throw new Error('no sample');
     const beyond = encodeSnapshotStreamHeader({ ...good, size: 5, offset: 6 });
     expect(() => decodeSnapshotStreamHeader(beyond)).toThrow('offset 6 is beyond the size of 5 bytes');

@@ -132,7 +132,9 @@ describe('a frozen node', () => {
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '1'));
     let asked = 0;
-    cluster.node(1).lane = () => void asked++;
+    cluster.node(1).lane = () => {
+      asked++;
+    };
     await cluster.world.advance(60_000);
     // Only the map is fetched, a few times a minute.
     expect(asked).toBeGreaterThan(1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { roundedNumbersIn } from './json-numbers.js';
 
@@ -19,11 +19,13 @@ test('another notation of the same value is not rounding', () => {
   );
 });
 
-test('nothing that JavaScript has written counts as rounded', () => {
-  fc.assert(fc.property(fc.jsonValue(), (value) => roundedNumbersIn(JSON.stringify(value)).length === 0));
+test('nothing that JavaScript has written counts as rounded', async () => {
+  await fc.assert(fc.property(fc.jsonValue(), (value) => roundedNumbersIn(JSON.stringify(value)).length === 0));
 });
 
-test('a small enough integer counts as rounded exactly if its digits change', () => {
+test('a small enough integer counts as rounded exactly if its digits change', async () => {
   const integers = fc.bigInt(-(2n ** 57n), 2n ** 57n).map(String);
-  fc.assert(fc.property(integers, (text) => roundedNumbersIn(text).length === (String(Number(text)) === text ? 0 : 1)));
+  await fc.assert(
+    fc.property(integers, (text) => roundedNumbersIn(text).length === (String(Number(text)) === text ? 0 : 1)),
+  );
 });

@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { decodeCommand } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type FlotillaClient, type KeySelector, type KeyValuePair, op, missing } from '../index.js';
 import { FakeCluster } from '../../test/fake-cluster.js';
@@ -118,7 +118,7 @@ describe('a scan', () => {
 
   test('returns arbitrary keys in sorted order', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uniqueArray(fc.string({ minLength: 1, maxLength: 4 }), { maxLength: 30 }), async (keys) => {
+      fc.property(fc.uniqueArray(fc.string({ minLength: 1, maxLength: 4 }), { maxLength: 30 }), async (keys) => {
         const cluster = await FakeCluster.start(1, 4);
         const client = await cluster.connect({ sessions: 'off' });
         await cluster.settle(Promise.all(keys.map((key) => client.put(key, ''))));

@@ -139,7 +139,10 @@ export class Updates {
   async #waitFor(turn: Promise<unknown>, queue: Queue, update: Update): Promise<void> {
     const { runtime, settings } = this.#parts;
     const { signal, timeoutMs, keyspace = 0 } = update.options;
-    if (timeoutMs !== undefined) return void (await untilAborted(turn, signal));
+    if (timeoutMs !== undefined) {
+      await untilAborted(turn, signal);
+      return;
+    }
     const ms = settings.requestTimeoutMs;
     const stalled = Promise.withResolvers<never>();
     const checkProgress = (): void => {

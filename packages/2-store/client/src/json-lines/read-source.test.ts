@@ -1,5 +1,5 @@
 import { concat, utf8Encode } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { losslessText } from '../data/arguments.js';
 import { KeyValuePair } from '../data/key-value-pair.js';
@@ -164,7 +164,7 @@ describe('for any input', () => {
 
   test('exported lines are read back unchanged, however they are cut', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(entry), size, async (entries, chunkSize) => {
+      fc.property(fc.array(entry), size, async (entries, chunkSize) => {
         const revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
         const lines = entries.map(({ key, value, keyspace, expiresAt }) =>
           lineOf(new KeyValuePair({ key, value, ...revisions }), keyspace, expiresAt),
@@ -177,7 +177,7 @@ describe('for any input', () => {
 
   test('a JSON value is stored as its compact text', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.jsonValue()), async (value) => {
+      fc.property(fc.array(fc.jsonValue()), async (value) => {
         expect(await pairsOf(JSON.stringify({ value, key: 'k' }, undefined, 1))).toEqual([
           `k=${JSON.stringify(value)}`,
         ]);
@@ -195,7 +195,7 @@ describe('for any input', () => {
         return /line \d+/.exec(String(error))?.[0];
       });
     await fc.assert(
-      fc.asyncProperty(damage, size, async (changes, chunkSize) => {
+      fc.property(damage, size, async (changes, chunkSize) => {
         const damaged = sample.slice();
         for (const [at, value] of changes) damaged[at] = value;
         expect(await outcomeOf(cut(damaged, chunkSize))).toEqual(await outcomeOf(damaged));

@@ -140,11 +140,15 @@ export class NamedCalls implements Keyspaces {
       guardOf(options.lock)?.checkLocally();
       const { promise, resolve, reject } = Promise.withResolvers<{ readonly sent: Promise<T> }>();
       const queue = this.#queues.get(name) ?? new Set();
-      const fail = (error: unknown): void => void (queue.delete(waiter) && reject(error));
+      const fail = (error: unknown): void => {
+        if (queue.delete(waiter)) reject(error);
+      };
       const waiter: Waiter = {
         creates: call.ifMissing === undefined,
         isStale: options.consistency === 'stale',
-        begin: (entry) => void (queue.delete(waiter) && resolve({ sent: send(entry) })),
+        begin: (entry) => {
+          if (queue.delete(waiter)) resolve({ sent: send(entry) });
+        },
         fail,
       };
       queue.add(waiter);

@@ -34,7 +34,9 @@ export function sharedStore<T>(source: Source<T>): LiveStore<T> {
       publish({ connected: false, error: undefined });
     } else if (running === undefined) {
       const { signal } = (running = new AbortController());
-      void source((change) => void (signal.aborted || publish(change)), signal);
+      void source((change) => {
+        if (!signal.aborted) publish(change);
+      }, signal);
     }
   }
 
@@ -44,7 +46,9 @@ export function sharedStore<T>(source: Source<T>): LiveStore<T> {
       const notify = inCallerContext(() => callIsolated(listener, snapshot));
       subscribers.add(notify);
       microtask(startOrStop);
-      return () => void (subscribers.delete(notify) && microtask(startOrStop));
+      return () => {
+        if (subscribers.delete(notify)) microtask(startOrStop);
+      };
     },
     getSnapshot: () => snapshot,
     getServerSnapshot: () => EMPTY,

@@ -170,7 +170,9 @@ export class SearchRound {
   #watchMarks(): void {
     const { location, index } = this.#search;
     const signal = this.#signal;
-    const onConnection = (isConnected: boolean): void => void (this.#end === undefined && this.#report(isConnected));
+    const onConnection = (isConnected: boolean): void => {
+      if (this.#end === undefined) this.#report(isConnected);
+    };
     void this.#watch(
       prefixRange(utf8Encode(index.marksOf(location))),
       { filters: ['put'], onConnection, signal },

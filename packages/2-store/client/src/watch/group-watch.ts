@@ -361,7 +361,10 @@ export class GroupWatch {
     const before = this.through(part);
     const held = this.#held.get(part) ?? [];
     for (const event of events) if (event.kv.modRevision > before) held.push(event);
-    if (through <= before) return void (held.length > 0 && this.#held.set(part, held));
+    if (through <= before) {
+      if (held.length > 0) this.#held.set(part, held);
+      return;
+    }
     const whole = partial ? held.filter(({ kv }) => kv.modRevision <= through) : held;
     if (partial) this.#held.set(part, held.slice(whole.length));
     else this.#held.delete(part);

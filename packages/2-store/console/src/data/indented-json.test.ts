@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { indentedJson } from './indented-json.js';
 
-test('any JSON is indented as JSON.stringify would, whatever its white space', () => {
-  fc.assert(
+test('any JSON is indented as JSON.stringify would, whatever its white space', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 6 }), fc.constantFrom('', '\t'), (value, space) => {
       expect(indentedJson(JSON.stringify(value, undefined, space))).toBe(JSON.stringify(value, undefined, 2));
     }),

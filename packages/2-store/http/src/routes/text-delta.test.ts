@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { textDelta } from './text-delta.js';
 
-test('a delta gives the later text, in whole characters', () => {
+test('a delta gives the later text, in whole characters', async () => {
   const unit = fc.constantFrom('a', '😀', '😁', '🈀', 'b'.repeat(20), '😀'.repeat(12));
   const texts = fc.string({ unit, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, texts, (earlier, later) => {
       const pieces = textDelta(earlier, later).map((each) =>
         typeof each === 'string' ? each : earlier.slice(...each),

@@ -18,7 +18,7 @@ import {
   upkeepKeyspace,
   type Verb,
 } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyCommand, anyKey, anyWatchedRange } from '../../../protocol/test/arbitraries.js';
 import { bytes, text } from '../../test/naive-store.js';
@@ -102,13 +102,13 @@ const anyOtherCommand: fc.Arbitrary<Command> = fc
   )
   .map((operation) => ({ keyspace: 1, operation }));
 
-test('no command, under any token, changes or reveals a key outside its grants', () => {
+test('no command, under any token, changes or reveals a key outside its grants', async () => {
   let served = 0;
   const commands = fc.array(
     fc.oneof({ weight: 4, arbitrary: anyCommand() }, { weight: 1, arbitrary: anyOtherCommand }),
     { minLength: 20, maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyGrants, commands, fc.nat(2), (grants, sent, missing) => {
       const token = tokenWith(grants);
       const may = (verb: Verb, keyspace: number, key: string) => covers(grants, verb, keyspace, key);
@@ -137,9 +137,9 @@ test('no command, under any token, changes or reveals a key outside its grants',
   expect(served).toBeGreaterThan(500);
 });
 
-test('no watch, under any token, covers a key outside its grants to read', () => {
+test('no watch, under any token, covers a key outside its grants to read', async () => {
   const machine = storeOf(() => '1');
-  fc.assert(
+  await fc.assert(
     fc.property(anyGrants, anyWatchedRange, (grants, range) => {
       if (!allows(tokenWith(grants), { kind: 'watch', keyspace: 1, range })) return true;
       return pairsOf(machine, 1, range).every(({ key }) => covers(grants, 'read', 1, text(key)));
@@ -180,14 +180,14 @@ const anyMachineGrants = fc.array(
 const grantsOn = (grants: readonly MachineGrant[], { machine, key = '' }: (typeof INSTANCES)[number]) =>
   grants.filter((grant) => grant.machine === machine && key.startsWith(grant.prefix!));
 
-test('a token calls exactly the functions that its grants name, on their instances; grants of keys add nothing', () => {
+test('a token calls exactly the functions that its grants name, on their instances; grants of keys add nothing', async () => {
   const anyCall = fc.record({
     kind: fc.constantFrom('call', 'query'),
     question: fc.constantFrom(undefined, 'kind', 'state'),
     names: fc.array(fc.constantFrom('x', 'y'), { minLength: 1, maxLength: 3 }),
     suffix: fc.constantFrom('', '', '', '/timer/1'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyMachineGrants, anyInstance, anyCall, (grants, instance, { kind, question, names, suffix }) => {
       const isNamed = (name: string) =>
         grantsOn(grants, instance).some(({ commands = [], queries = [], follow }) => {
@@ -205,7 +205,7 @@ test('a token calls exactly the functions that its grants name, on their instanc
   );
 });
 
-test('grants of machines write no key, and reveal only the states that they may follow', () => {
+test('grants of machines write no key, and reveal only the states that they may follow', async () => {
   const store = new KvStateMachine();
   for (const key of ['a', ...INSTANCES.flatMap(({ head }) => SUFFIXES.map((suffix) => head + suffix))])
     run(store, command(put(key)).command);
@@ -231,7 +231,7 @@ test('grants of machines write no key, and reveal only the states that they may 
     }),
   );
   let revealed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyMachineGrants, anyRange, (grants, range) => {
       const may = (request: AccessRequest) => allows(tokenWith(grants), request);
       if (

@@ -195,7 +195,9 @@ export class SubjectMeter {
   #useFreeRevocation(lease: number): () => void {
     if (this.#holdLeases?.delete(lease) === true) return () => void this.#holdLeases?.add(lease);
     this.#spareRevocations--;
-    return () => void this.#spareRevocations++;
+    return () => {
+      this.#spareRevocations++;
+    };
   }
 
   #after(limits: SubjectLimits, rate: Rate, amount: number, now: number): number {

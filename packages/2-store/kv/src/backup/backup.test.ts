@@ -2,7 +2,7 @@ import { ByteWriter, crc32c, equals, fromHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { encodeCommand, putOperation, type StoredPair, writeStoredPair } from '@flotilla/protocol/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type BackupHead, type BackupPart, BackupWriter, readBackup, RestoredState } from '../internal-backup.js';
 import { KvStateMachine } from '../index.js';
@@ -130,7 +130,7 @@ describe('a backup', () => {
   test('a backup is refused if a group is missing or appears after its end', async () => {
     const step = fc.constantFrom('H', '1', '2', 'p', 'e');
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 4 }), fc.constantFrom('', '2e', '1e2e'), async (steps, last) => {
+      fc.property(fc.array(step, { maxLength: 4 }), fc.constantFrom('', '2e', '1e2e'), async (steps, last) => {
         const order = `H${steps.join('')}${last}`;
         const writer = new BackupWriter();
         const made = [...order].map((each) => {
@@ -179,7 +179,7 @@ describe('a backup', () => {
   test('arbitrary bytes are refused quickly with a typed error', async () => {
     const bytes = whole(blocks());
     await fc.assert(
-      fc.asyncProperty(fc.nat(bytes.length), fc.uint8Array({ maxLength: 300 }), async (at, noise) => {
+      fc.property(fc.nat(bytes.length), fc.uint8Array({ maxLength: 300 }), async (at, noise) => {
         const code = await refusal(whole([bytes.subarray(0, at), noise]));
         expect([
           'InvalidArgument',

@@ -22,7 +22,7 @@ import {
 import { vshardOfKey } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { FakeConnection } from '../../test/fake-connection.js';
 import { FakeNode } from '../../test/fake-node.js';
@@ -212,7 +212,7 @@ describe('requests', () => {
 
   test('malformed frames close only their own connection', async () => {
     const client = start();
-    const noise = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 50 }), { numRuns: 300, seed: 1 });
+    const noise = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 50 }), { numRuns: 300, seed: 1 });
     for (const bytes of noise) {
       const hostile = connect();
       hostile.sendBytes(Uint8Array.from([4, 1, ...bytes]));

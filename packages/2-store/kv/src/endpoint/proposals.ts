@@ -57,7 +57,7 @@ const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 
 /** Proposes the commands of clients and returns the results. A proposal costs one slot and no promise. */
 export class Proposals implements ProposalSink {
-  readonly leavesBytesUnchanged: true = true;
+  readonly leavesBytesUnchanged = true;
   readonly #node: FullNode;
   readonly #groups: EndpointContext['groups'];
   readonly #leaders: LeaderCache;

@@ -1,6 +1,6 @@
 import { type Command, type CommandAnswer, decodeAnswer, encodeCommand, putOperation } from '@flotilla/protocol';
 import { COMMAND_VERSION, decodeCommand, encodeAnswer, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const anyNumber = fc.maxSafeNat();
@@ -30,8 +30,8 @@ const anyAnswer: fc.Arbitrary<CommandAnswer['answer']> = fc.oneof(
   }),
 );
 
-test('lease commands round-trip, in a format version that the first release refuses', () => {
-  fc.assert(
+test('lease commands round-trip, in a format version that the first release refuses', async () => {
+  await fc.assert(
     fc.property(anyOperation, (operation) => {
       const bytes = encodeCommand({ keyspace: 1, operation });
       expect(bytes[0]).toBe(LEASE_COMMAND_VERSION);
@@ -42,15 +42,15 @@ test('lease commands round-trip, in a format version that the first release refu
   expect(plain[0]).toBe(COMMAND_VERSION);
 });
 
-test('answers to lease commands round-trip', () => {
-  fc.assert(
+test('answers to lease commands round-trip', async () => {
+  await fc.assert(
     fc.property(anyNumber, anyAnswer, (revision, answer) => {
       expect(decodeAnswer(encodeAnswer({ revision, answer }))).toEqual({ revision, answer });
     }),
   );
 });
 
-test('checkpoints and exact grants round-trip in format version 3', () => {
+test('checkpoints and exact grants round-trip in format version 3', async () => {
   const anyCheckpoint = fc.record({
     kind: fc.constant('leaseCheckpoint' as const),
     term: anyNumber,
@@ -61,7 +61,7 @@ test('checkpoints and exact grants round-trip in format version 3', () => {
     const grant = { kind: 'leaseGrant', lease: 7, ttlMs, isExact: true } as const;
     return { kind: 'txn', compares: [], success: [], failure: [grant] } as const;
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(anyCheckpoint, anyTxn), (operation) => {
       const bytes = encodeCommand({ keyspace: 1, operation });
       expect(bytes[0]).toBe(3);

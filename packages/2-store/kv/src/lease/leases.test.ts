@@ -10,7 +10,7 @@ import {
   rangeOperation,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { roundedTtl } from './lease.js';
@@ -144,7 +144,7 @@ const anyLeaseCommand: fc.Arbitrary<Command['operation']> = fc.oneof(
 
 test('a snapshot neither loses nor revives a lease, and keys are attached to the lease that they name', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anyLeaseCommand, { maxLength: 30 }), fc.array(anyLeaseCommand), async (first, later) => {
+    fc.property(fc.array(anyLeaseCommand, { maxLength: 30 }), fc.array(anyLeaseCommand), async (first, later) => {
       const original = new Machine();
       const run = (machine: Machine, operation: Command['operation']): unknown => {
         try {

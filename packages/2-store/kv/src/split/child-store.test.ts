@@ -2,7 +2,7 @@ import { concat, utf8Encode } from '@flotilla/bytes';
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import { type Command, deleteRangeOperation, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { needsTime } from '../expiry/key-expiry.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
@@ -67,9 +67,9 @@ function play(machine: KvStateMachine, played: readonly (readonly [string, Uint8
   }
 }
 
-test('a child copied from memory equals one restored from a snapshot, under any concurrent writes', () =>
-  fc.assert(
-    fc.asyncProperty(steps, steps, async (before, after) => {
+test('a child copied from memory equals one restored from a snapshot, under any concurrent writes', async () =>
+  await fc.assert(
+    fc.property(steps, steps, async (before, after) => {
       const parent = new KvStateMachine();
       play(parent, [...before, ...after, ['prepare', KEYS[0]!]], true);
       const expected = (await restored(parent.snapshot())).fork(SPLIT);

@@ -10,7 +10,7 @@ import {
 } from '@flotilla/protocol';
 import { deleteRangeOperation, errorOfAnswer, prefixRange } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KvGroups } from '../state-machine/kv-groups.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
@@ -53,9 +53,9 @@ function play(machine: KvStateMachine, steps: readonly (readonly [string, Uint8A
   }
 }
 
-test('parent and child together hold every revision, for any timing of the fork’s read and the parent’s purge', () =>
-  fc.assert(
-    fc.asyncProperty(writes, writes, async (before, after) => {
+test('parent and child together hold every revision, for any timing of the fork’s read and the parent’s purge', async () =>
+  await fc.assert(
+    fc.property(writes, writes, async (before, after) => {
       const parent = new KvStateMachine();
       play(parent, before);
       const earlier = parent.snapshot();

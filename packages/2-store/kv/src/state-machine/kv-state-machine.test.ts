@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type Command, type CommandAnswer, decodeAnswer, encodeCommand, putOperation } from '@flotilla/protocol';
 import { checkCommand } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { anyCommand } from '../../../protocol/test/arbitraries.js';
 import { NaiveStore } from '../../test/naive-store.js';
@@ -36,8 +36,8 @@ async function restored(machine: KvStateMachine): Promise<KvStateMachine> {
 }
 
 describe('the state machine against a naive model of etcd', () => {
-  test('any commands give the same answers, revisions and errors', () => {
-    fc.assert(
+  test('any commands give the same answers, revisions and errors', async () => {
+    await fc.assert(
       fc.property(fc.array(anyCommand(), { maxLength: 60 }), (commands) => {
         const machine = new KvStateMachine();
         const naive = new NaiveStore();
@@ -55,7 +55,7 @@ describe('the state machine against a naive model of etcd', () => {
 
   test('a replica restored from a snapshot behaves like its source, and equal states give equal bytes', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyCommand(), { maxLength: 40 }),
         fc.array(anyCommand(), { maxLength: 40 }),
         async (before, after) => {
@@ -74,7 +74,7 @@ describe('the state machine against a naive model of etcd', () => {
 
   test('a snapshot shows the state as of its pin, whatever is written and compacted while it is read', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyCommand(), { maxLength: 40 }),
         fc.array(anyCommand(), { maxLength: 40 }),
         async (before, after) => {
@@ -93,8 +93,8 @@ describe('the state machine against a naive model of etcd', () => {
     );
   });
 
-  test('replicas that compact at different times stay equal', () => {
-    fc.assert(
+  test('replicas that compact at different times stay equal', async () => {
+    await fc.assert(
       fc.property(fc.array(anyCommand(), { maxLength: 60 }), (commands) => {
         const eager = new KvStateMachine();
         const lazy = new KvStateMachine();
@@ -118,8 +118,8 @@ describe('the state machine against a naive model of etcd', () => {
 });
 
 describe('invalid command bytes', () => {
-  test('invalid bytes are answered with an error, and change nothing', () => {
-    fc.assert(
+  test('invalid bytes are answered with an error, and change nothing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
         const machine = new KvStateMachine();
         const bytes = Uint8Array.from([1, ...noise]);

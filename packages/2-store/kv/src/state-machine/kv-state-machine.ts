@@ -64,7 +64,7 @@ export interface StoreGuard {
  */
 export class KvStateMachine implements StateMachine {
   /** @internal */
-  readonly leavesCommandsUnchanged: true = true;
+  readonly leavesCommandsUnchanged = true;
   readonly restoresInSlices = true;
   #store = new KvStore();
   readonly #forks = new StoreForks({

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { type Command, keyspacePrefix, prefixRange, toOneByteString } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hasMissedNothing, noteOfDeletes } from './compacted-deletes.js';
 import { KvStore } from './kv-store.js';
@@ -66,10 +66,10 @@ test.for<[string, number]>([
   ]);
 });
 
-test('no range that has had a change is taken for quiet', () => {
+test('no range that has had a change is taken for quiet', async () => {
   const key = fc.string({ unit: fc.constantFrom(...'ab/-'), minLength: 1, maxLength: 9 });
   const step = fc.record({ key, kind: fc.constantFrom('put', 'both', 'delete', 'compact'), nodes: fc.nat(40) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const store = new KvStore();
       const changes: [string, number][] = [];

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { calculate, compareNumbers } from './decimal.js';
 import { KvStore } from './kv-store.js';
@@ -47,10 +47,10 @@ test.each([
   expect(() => result(stored, 'add', operand)).toThrow(reason);
 });
 
-test('integers of any size add and compare as bigints do', () => {
+test('integers of any size add and compare as bigints do', async () => {
   const store = new KvStore();
   const integer = fc.nat(150).chain((bits) => fc.bigInt(-(2n ** BigInt(bits)), 2n ** BigInt(bits)));
-  fc.assert(
+  await fc.assert(
     fc.property(integer, integer, (a, b) => {
       expect(result(`${a}`, 'add', b)).toBe(`${a + b}`);
       store.put('\0k', utf8Encode(`${a}`), 0);
@@ -60,8 +60,8 @@ test('integers of any size add and compare as bigints do', () => {
   );
 });
 
-test('any text is a number with the value that JavaScript reads, or a typed error', () => {
-  fc.assert(
+test('any text is a number with the value that JavaScript reads, or a typed error', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'0123456789.-+e \n'), maxLength: 8 }), (text) => {
       let sum: string;
       try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeysAtRevision } from './keys-at-revision.js';
 import { KvStore } from './kv-store.js';
@@ -13,9 +13,9 @@ function toggle(store: KvStore, numbers: readonly number[]): void {
   }
 }
 
-test('it finds the keys of a revision, in steps and between writes', () => {
+test('it finds the keys of a revision, in steps and between writes', async () => {
   const writes = (maxLength: number) => fc.array(fc.integer({ min: 0, max: 30 }), { maxLength, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(writes(120), fc.array(writes(4), { minLength: 1 }), fc.boolean(), (before, later, isDescending) => {
       const store = new KvStore();
       toggle(store, before);

@@ -16,7 +16,7 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { replaceEntries } from './index-entries.js';
 import { KvStore } from './kv-store.js';
@@ -50,7 +50,7 @@ function listed(store: KvStore, prefix: string, isDescending: boolean, limit: nu
   }
 }
 
-test('instances are listed in the order of their keys, once each, whatever else is stored between them', () => {
+test('instances are listed in the order of their keys, once each, whatever else is stored between them', async () => {
   const scenes = fc.record({
     keys: fc.uniqueArray(fc.option(text(1), { nil: undefined }), { maxLength: 40 }),
     removed: fc.array(text(1), { maxLength: 5 }),
@@ -62,7 +62,7 @@ test('instances are listed in the order of their keys, once each, whatever else 
     limit: fc.integer({ min: 1, max: 9 }),
     step: fc.integer({ min: 1, max: 9 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(scenes, ({ keys, removed, prefix, isDescending, limit, step }) => {
       const heads = keys.map((key) => headKeyOf(key, 'm'));
       const others = [...heads, ...removed.map((key) => headKeyOf(key, 'm'))].map((head) => `${head}/timer/1`);
@@ -78,8 +78,8 @@ test('instances are listed in the order of their keys, once each, whatever else 
   );
 });
 
-test('a listing ends, whatever keys a client has written among the instances', () => {
-  fc.assert(
+test('a listing ends, whatever keys a client has written among the instances', async () => {
+  await fc.assert(
     fc.property(fc.array(text(0), { maxLength: 20 }), fc.boolean(), (tails, isDescending) => {
       const store = storeWith([headKeyOf('z', 'm'), ...tails.map((tail) => `_machine/m/{${tail}`)]);
       expect(listed(store, '', isDescending, 3, 2)).toContain('z');

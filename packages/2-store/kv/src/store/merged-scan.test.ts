@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { ALL_KEYS, RANGE_PAGE_BYTES, rangeOperation, type RangeOperation } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compositeRange } from './key-index.js';
 import { KvStore } from './kv-store.js';
@@ -35,7 +35,7 @@ function merged(pairs: readonly Pair[], groups: number, operation: RangeOperatio
   }
 }
 
-test('a merged page is the page that one store with all the keys gives', () => {
+test('a merged page is the page that one store with all the keys gives', async () => {
   const pair = fc.record({
     group: fc.constantFrom(0, 0, 0, 0, 1, 2, 5),
     bytes: fc.oneof({ arbitrary: fc.nat(5), weight: 20 }, fc.constantFrom(90_000, 400_000)),
@@ -57,7 +57,7 @@ test('a merged page is the page that one store with all the keys gives', () => {
     if (given.sortTarget === 'key' || !got!.more) expect(got).toEqual(wanted);
     else expect(got!.keys).toEqual(wanted!.keys.slice(0, Math.max(1, got!.keys.length)));
   });
-  fc.assert(rule, { numRuns: 60 });
+  await fc.assert(rule, { numRuns: 60 });
 });
 
 test('the keys that a page visits do not grow with the groups times the limit', () => {

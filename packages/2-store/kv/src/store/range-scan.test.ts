@@ -1,5 +1,5 @@
 import { checkCommand, putOperation, rangeOperation } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyCommand, anyRangeOperation } from '../../../protocol/test/arbitraries.js';
 import { executeCommand } from './command-execution.js';
@@ -7,8 +7,8 @@ import { compositeRange } from './key-index.js';
 import { KvStore } from './kv-store.js';
 import { RangeScan } from './range-scan.js';
 
-test('an incremental scan with interleaved writes returns the same as an atomic one', () => {
-  fc.assert(
+test('an incremental scan with interleaved writes returns the same as an atomic one', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyCommand(), { maxLength: 30 }),
       anyRangeOperation,

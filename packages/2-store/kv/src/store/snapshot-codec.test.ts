@@ -1,7 +1,7 @@
 import { concat, fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { deleteRangeOperation, putOperation, RESERVED_PREFIX } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { executeCommand } from './command-execution.js';
 import { KvStore } from './kv-store.js';
@@ -76,9 +76,9 @@ test('format 4 has the time of keys and the origins of the wall clocks', () => {
   expect(load(fromHex(GOLDEN_V4), [10, 12]).expiring.time).toEqual({ loggedMs: 10, origins });
 });
 
-test('a snapshot is read the same however it is cut into chunks', () => {
+test('a snapshot is read the same however it is cut into chunks', async () => {
   const bytes = bytesOf(example());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(bytes.length), { maxLength: 20 }), (cuts) => {
       expect(toHex(bytesOf(load(bytes, cuts)))).toBe(GOLDEN_V1);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedRows } from './sorted-rows.js';
 import { NO_ROW } from './version.js';
@@ -20,8 +20,8 @@ const run = fc.record({
   count: fc.nat(1_000),
 });
 
-test('the set agrees with a sorted list after any runs of writes and deletes', () => {
-  fc.assert(
+test('the set agrees with a sorted list after any runs of writes and deletes', async () => {
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 30, size: 'max' }), (runs) => {
       const { rows, add } = emptySet();
       const model = new Map();

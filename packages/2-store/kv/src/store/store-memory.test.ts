@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KEY_BYTES } from './key-index.js';
 import { KvStore } from './kv-store.js';
@@ -35,8 +35,8 @@ const step = fc.oneof(
 );
 
 describe('the memory of a store', () => {
-  test('the memory counters match a recount after any writes, deletes, rollbacks and compactions', () => {
-    fc.assert(
+  test('the memory counters match a recount after any writes, deletes, rollbacks and compactions', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 50, maxLength: 400, size: 'max' }), (steps) => {
         const store = new KvStore();
         for (const one of steps) {

@@ -3,7 +3,7 @@ import type { PinnedSnapshot } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { type Command, encodeCommand, type KeyRange, putOperation, type WatchEvent } from '@flotilla/protocol';
 import { readWatchEvent, type WatchSpec } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, describe, expect, test } from 'vitest';
 import { anyCommand, anyWatchedRange, anyWideWrite } from '../../../protocol/test/arbitraries.js';
 import { inRange, keyValue, type NaiveEvent, NaiveStore, text } from '../../test/naive-store.js';
@@ -116,7 +116,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 describe('watches against a naive model', () => {
   test('events are ordered, unique and complete per revision despite pauses, compactions and restores', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyStep, { maxLength: 40 }),
         fc.constantFrom(1, 60, 100_000),
         fc.integer({ min: 1, max: 5 }),

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyKey, anyWatchedRange } from '../../../protocol/test/arbitraries.js';
 import { compositeRange } from '../store/key-index.js';
 import { WatchIndex } from './watch-index.js';
 
-test('the index finds each range that contains a key exactly once, after any adds and deletes', () => {
-  fc.assert(
+test('the index finds each range that contains a key exactly once, after any adds and deletes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ range: anyWatchedRange, keyspace: fc.constantFrom(0, 1, 300) }), { maxLength: 12 }),
       fc.array(fc.nat(11)),

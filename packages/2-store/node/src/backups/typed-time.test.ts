@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { zonedText } from './time-zones.js';
 import { parseTime } from './typed-time.js';
@@ -129,10 +129,10 @@ test('the zone of this computer decides what an ambiguous abbreviation means', (
   expect(['America/Chicago', 'Asia/Shanghai'].map(hourIn)).toEqual([20, 6]);
 });
 
-test('a printed time is read as the same moment, also in a repeated hour', () => {
+test('a printed time is read as the same moment, also in a repeated hour', async () => {
   const zones = fc.constantFrom('EST5EDT', ...Intl.supportedValuesOf('timeZone'));
   const repeated = ['2026-10-25T00:30:00.001Z', '2026-10-25T01:30:00.001Z'].map((text) => Date.parse(text));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1e12, max: 2e12 }), zones, (ms, zone) => {
       return [zonedText(ms, zone), String(ms), String(ms / 1000)].every((text) => parseTime(text, NOW).ms === ms);
     }),
@@ -140,7 +140,7 @@ test('a printed time is read as the same moment, also in a repeated hour', () =>
   );
 });
 
-test('any text gives a time or InvalidArgument', () => {
+test('any text gives a time or InvalidArgument', async () => {
   const words = [
     '2027-01-03',
     '0000-00-00',
@@ -165,7 +165,7 @@ test('any text gives a time or InvalidArgument', () => {
     ZONE,
   ];
   const texts = fc.array(fc.oneof({ arbitrary: fc.constantFrom(...words), weight: 9 }, fc.string()), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (parts) => {
       try {
         return Number.isSafeInteger(parseTime(parts.join(''), NOW, ZONE).ms);

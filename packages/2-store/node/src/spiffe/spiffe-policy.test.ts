@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { certificateClaims, certificateRole } from '@flotilla/transport/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Deviations, SvidAuthority } from '../../test/trust-domain.js';
 import { certificateExtensions } from './certificate-extensions.js';
@@ -92,7 +92,7 @@ test.each<[string, SpiffeOptions]>([
 test('reading the extensions of a damaged certificate never throws', async () => {
   const der = await leaf(`${DOMAIN}/ops`);
   const place = fc.nat(der.length - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(place, fc.nat(255))), place, (changes, cut) => {
       const damaged = Uint8Array.from(der);
       for (const [at, byte] of changes) damaged[at] = byte;

@@ -1,5 +1,5 @@
 import { utf8 } from '@flotilla/bytes/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryPlace, nameAt, signal } from '../../test/memory-place.js';
 import { IndexEntries } from './index-entries.js';
@@ -23,7 +23,7 @@ async function write(series: Series, entries: IndexEntries, number: number): Pro
 test('each index reads as the entries of its time, also if its writer has read the one before', async () => {
   const change = fc.tuple(fc.integer({ min: 0, max: 12 }), fc.option(fc.string({ maxLength: 40 })));
   const runs = fc.array(fc.record({ changes: fc.array(change), isCold: fc.boolean() }), { maxLength: 20 });
-  const property = fc.asyncProperty(runs, async (all) => {
+  const property = fc.property(runs, async (all) => {
     const series = memoryPlace().seriesAt(1);
     const [model, models] = [new Map<string, string>(), [] as Map<string, string>[]];
     let entries = new IndexEntries();

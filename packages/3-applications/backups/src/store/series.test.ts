@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CLUSTER, memoryPlace, nameAt, signal } from '../../test/memory-place.js';
 import { Series } from './series.js';
@@ -9,7 +9,7 @@ test('an index with any changed byte, or cut anywhere, is damaged', async () => 
   const name = await addIndex(series, 1, 0);
   const { bytes } = objects.get(series.indexPath(name))!;
   const place = fc.nat({ max: bytes.length - 1 });
-  const property = fc.asyncProperty(place, fc.nat({ max: 255 }), async (at, flip) => {
+  const property = fc.property(place, fc.nat({ max: 255 }), async (at, flip) => {
     const changed = flip === 0 ? bytes.subarray(0, at) : bytes.with(at, bytes[at]! ^ flip);
     objects.set(series.indexPath(name), { bytes: changed, modifiedMs: 0 });
     await expect(series.readIndex(name, signal)).rejects.toMatchObject({ code: 'StorageCorrupt' });

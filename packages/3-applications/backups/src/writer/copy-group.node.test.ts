@@ -10,7 +10,7 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryPlace, signal } from '../../test/memory-place.js';
 import { bundlePrefix, rangePrefix } from '../format/entries.js';
@@ -57,7 +57,10 @@ function scene(packBytes = OUTPUT_LIMITS.packBytes) {
       const revisions = { createRevision: 1, modRevision: ++revision, version: 1, lease: 0 };
       pairs.set(key, { key: utf8Encode(key), value: utf8Encode(value), ...revisions });
     },
-    remove: (key: string) => void (pairs.delete(key), revision++),
+    remove: (key: string) => {
+      pairs.delete(key);
+      revision++;
+    },
     restart: async () => void (open = await OpenSeries.read(series, index, signal)),
     version: () => objects.get(series.indexPath(index))?.bytes[VERSION_AT],
     ranges: () => rangesOf(open),
@@ -95,7 +98,7 @@ function randomBelow(): (end: number) => number {
 test('after any puts, deletes and restarts of the writer, a reader gets the pairs of the last run', async () => {
   const change = fc.record({ from: fc.nat(150), count: fc.constantFrom(1, 1, 1, 3, 60), isPut: fc.boolean() });
   const runs = fc.array(fc.record({ changes: fc.array(change), restarts: fc.boolean() }), { maxLength: 8 });
-  const property = fc.asyncProperty(runs, fc.constantFrom(20_000, 1_000_000), async (all, packBytes) => {
+  const property = fc.property(runs, fc.constantFrom(20_000, 1_000_000), async (all, packBytes) => {
     const { put, remove, run, restart, expectStored, ranges, bundles } = scene(packBytes);
     for (let at = 0; at < 150; at++) put(`key/${1_000 + at}`, 'a'.repeat(700));
     await run();

@@ -1,5 +1,5 @@
 import { PairFingerprint, toOneByteString } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cutRanges } from './range-cutter.js';
 
@@ -26,7 +26,7 @@ async function cut(pages: readonly (readonly number[])[], firsts: readonly numbe
 
 test('the ranges have all pairs in their order and within their bounds, and none is full before its last pair', async () => {
   const pages = fc.array(fc.array(fc.constantFrom(0, 10, 3_000, 40_000), { maxLength: 30 }), { maxLength: 6 });
-  const property = fc.asyncProperty(pages, fc.uniqueArray(fc.nat(100)), async (sizes, numbers) => {
+  const property = fc.property(pages, fc.uniqueArray(fc.nat(100)), async (sizes, numbers) => {
     const firsts = numbers.toSorted((one, other) => one - other);
     const ranges = await cut(sizes, firsts);
     const all = ranges.flatMap(({ pairs }) => pairs.map(({ modRevision }) => modRevision));

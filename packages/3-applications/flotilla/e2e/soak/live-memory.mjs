@@ -8,7 +8,7 @@ let otherThreads = 0;
 let onAnswer;
 
 channel.addEventListener('message', ({ data }) => {
-  if (isMainThread) return data === 'started' ? void otherThreads++ : onAnswer(data);
+  if (isMainThread) return data === 'started' ? otherThreads++ : onAnswer(data);
   if (data === 'measure') void liveMemoryOfThread().then((memory) => channel.postMessage(memory));
 });
 if (!isMainThread) channel.postMessage('started');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyDelta, deltaBetween } from './delta.js';
 import { encodeValue } from './value-codec.js';
@@ -8,8 +8,8 @@ const piece = fc.oneof(
   fc.nat(80).map((length) => new Uint8Array(length)),
 );
 
-test('a delta gives the later bytes', () => {
-  fc.assert(
+test('a delta gives the later bytes', async () => {
+  await fc.assert(
     fc.property(fc.array(piece, { minLength: 1 }), fc.array(fc.nat()), (pieces, order) => {
       const earlier = Uint8Array.from(pieces.flatMap((each) => [...each]));
       const later = Uint8Array.from(order.flatMap((at) => [...pieces[at % pieces.length]!].slice(at % 3)));
@@ -29,11 +29,11 @@ test.each([
   expect(deltaBetween(encodeValue(view), encodeValue(later)).length).toBeLessThan(80);
 });
 
-test('any bytes are a delta or a MalformedFrame, and none gives more than an answer may have', () => {
+test('any bytes are a delta or a MalformedFrame, and none gives more than an answer may have', async () => {
   const earlier = new Uint8Array(100_000);
   const repeated = Uint8Array.from(Array.from({ length: 100 }, () => [...deltaBetween(earlier, earlier)]).flat());
   expect(() => applyDelta(earlier, repeated)).toThrow(expect.objectContaining({ code: 'MalformedFrame' }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), (delta) => {
       try {
         applyDelta(earlier, delta);

@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodePlain, encodePlain, NOT_PLAIN } from './plain-values.js';
 import { decodeFirstValue, decodeValue, encodeChecked, encodeValue } from './value-codec.js';
@@ -65,16 +65,16 @@ test('a list of short floats and large bytes are left to the general code, but r
   expect(ways(halves.map((price) => ({ id: 1, name: 'a', price, note: undefined })))).toEqual([true, true]);
 });
 
-test('any value gets the same bytes as from cborg, and is read in the same way', () => {
+test('any value gets the same bytes as from cborg, and is read in the same way', async () => {
   const property = fc.property(fc.oneof(values, rows), (value) => {
     const bytes = encodeValue(value);
     expect(toHex(bytes)).toBe(toHex(encodeChecked(value)));
     expect(toHex(encodeChecked(decodeValue(bytes)))).toBe(toHex(encodeChecked(decodeInGeneral(bytes))));
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
-test('changed or cut bytes give the same value or the same error as with cborg', () => {
+test('changed or cut bytes give the same value or the same error as with cborg', async () => {
   const property = fc.property(
     fc.oneof(values, rows),
     fc.nat(),
@@ -85,5 +85,5 @@ test('changed or cut bytes give the same value or the same error as with cborg',
       expect(outcomeOf(() => decodeValue(bytes))).toEqual(outcomeOf(() => decodeInGeneral(bytes)));
     },
   );
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });

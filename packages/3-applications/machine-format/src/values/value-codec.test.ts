@@ -2,22 +2,22 @@ import { toHex } from '@flotilla/bytes';
 import { decode } from 'cborg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeValue, encodeForMember, encodeValue } from './value-codec.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const again = (value: unknown) => decodeValue(encodeValue(value));
 
-test('ordinary values are the same after they are stored and read', () => {
+test('ordinary values are the same after they are stored and read', async () => {
   const kinds = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true });
   const values = fc.tuple(kinds, fc.uint8Array());
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => {
       expect(again(value)).toStrictEqual(value);
     }),
   );
 });
 
-test('a date keeps its millisecond', () => {
-  fc.assert(
+test('a date keeps its millisecond', async () => {
+  await fc.assert(
     fc.property(fc.date({ noInvalidDate: true }), (date) => {
       expect(again(date)).toEqual(date);
     }),
@@ -65,9 +65,9 @@ test.each([
   );
 });
 
-test('any string comes back as it was, as a value and as a key', () => {
+test('any string comes back as it was, as a value and as a key', async () => {
   const unit = fc.constantFrom('a', 'é', '\ud83d', '\ude00', '\ud7ff', '\ue000', '\ufffd', '\ufeff', '\0');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const value = [text, { [text]: 1n }, new Map([[text, undefined]]), Uint8Array.of(0xed, 0xa0, 0x80)];
       expect(decodeValue(encodeValue(value))).toEqual(value);
@@ -83,8 +83,8 @@ test('the decoder of release 0.7 reads past half of a surrogate pair in a state,
   expect(decode(encodeForMember(['한😀'], 'arguments'))).toEqual(['한😀']);
 });
 
-test('any bytes are a value or a MalformedFrame', () => {
-  fc.assert(
+test('any bytes are a value or a MalformedFrame', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       try {
         decodeValue(bytes);

@@ -12,7 +12,7 @@ import {
 import { expect, test } from 'vitest';
 import { edit, EDIT_STEPS, initialOf } from '../../test/random-edits.js';
 import { Draft } from './draft.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const text = (value: unknown) => toHex(encodeValue(value));
 const stored = <T>(value: T) => decodeValue(encodeValue(value)) as T;
@@ -28,7 +28,7 @@ function run<State extends object>(base: State, code: (state: State) => unknown)
 
 test.each([0, 900])(
   'with records of %i bytes, a draft behaves like a plain value, and its patch has the same effect',
-  (padding) => {
+  async (padding) => {
     const check = fc.property(fc.array(EDIT_STEPS, { minLength: 4, maxLength: 4 }), (commands) => {
       let state = initialOf(padding);
       for (const steps of commands) {
@@ -42,11 +42,11 @@ test.each([0, 900])(
         state = next;
       }
     });
-    fc.assert(check, { numRuns: 60 });
+    await fc.assert(check, { numRuns: 60 });
   },
 );
 
-test('any value becomes any other by its patch, and is built again by its pieces', () => {
+test('any value becomes any other by its patch, and is built again by its pieces', async () => {
   const any = fc.anything({
     withBigInt: true,
     withDate: true,
@@ -55,7 +55,7 @@ test('any value becomes any other by its patch, and is built again by its pieces
     withNullPrototype: true,
     withSparseArray: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(any, any, (before, after) => {
       expect(copyOf(after)).toStrictEqual(stored(after));
       expect(sizeOf(copyOf(after))).toBeLessThanOrEqual(encodeValue(after).length);

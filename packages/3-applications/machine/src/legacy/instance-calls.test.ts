@@ -9,7 +9,7 @@ import { ALL_INSTANCES } from '../instance/instance-address.js';
 import { encodeLegacyCall, STATE_BYTES_MAX } from './formats.js';
 import { InstanceCalls } from './instance-calls.js';
 import { groupsThatDeferCalls } from './logged-calls.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 function encodeCall(version: number, name: string, args: readonly unknown[], timeMs = 0, seed = 0): Uint8Array {
   return encodeLegacyCall({ version, timeMs, seed, name, args: encodeValue(args) });
@@ -101,7 +101,7 @@ describe.each([
 ])('%s', (_, padding) => {
   const machine = editable(padding);
 
-  test('behaves like a plain value, is the same after any restart, and no throw changes it', () => {
+  test('behaves like a plain value, is the same after any restart, and no throw changes it', async () => {
     const step = fc.record({
       edits: fc.array(fc.constantFrom(...Object.keys(EDITS)), { minLength: 1, maxLength: 3 }),
       n: fc.nat(4),
@@ -126,7 +126,7 @@ describe.each([
       expect([...cold.state('a').map.keys()]).toEqual([...plain.map.keys()]);
       expect(hashOf(coldStore)).toBe(hashOf(warmStore));
     });
-    fc.assert(check, { numRuns: 25 });
+    await fc.assert(check, { numRuns: 25 });
   });
 
   test('refuses a value that cannot be stored with its path, and stays as it was', () => {
@@ -273,11 +273,11 @@ describe('a command', () => {
   });
 });
 
-test('each key has a head of its own, which is no prefix of another', () => {
+test('each key has a head of its own, which is no prefix of another', async () => {
   const key = fc.option(fc.string({ unit: fc.constantFrom('%', '{', '}', '7', 'D', '/', 'é'), minLength: 1 }), {
     nil: undefined,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (a, b) => {
       expect(instanceOfHead(utf8Encode(headKeyOf(a)))?.key).toBe(a);
       expect(headKeyOf(a).startsWith(headKeyOf(b))).toBe(a === b);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FairQueue } from './fair-queue.js';
 
@@ -10,8 +10,8 @@ test('owners take turns, and the items of each keep their order', () => {
   expect(Array.from({ length: 7 }, () => queue.take()).join(' ')).toBe('a1 b1 c1 a2 b2 a3 b3');
 });
 
-test('fewer than twice the limit run, and an owner waits with nothing running only while as many others are served', () => {
-  fc.assert(
+test('fewer than twice the limit run, and an owner waits with nothing running only while as many others are served', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.constantFrom('a', 'a', 'b', 'c', 'd'), fc.nat(9)), { size: 'medium' }),
       (steps) => {

@@ -181,7 +181,9 @@ export class LongPolls {
 
   #beginRound(followed: Followed): Round {
     const { address, polls } = followed;
-    const fail = (poll: Poll, error: unknown): void => void (polls.delete(poll) && poll.request.fail(error));
+    const fail = (poll: Poll, error: unknown): void => {
+      if (polls.delete(poll)) poll.request.fail(error);
+    };
     followed.isDue = false;
     followed.newcomers = [];
     return {

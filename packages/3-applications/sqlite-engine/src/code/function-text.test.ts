@@ -1,5 +1,5 @@
 import { transform } from 'esbuild';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isSameFunction, parametersOf, syntaxOf } from './function-text.js';
 
@@ -74,9 +74,9 @@ test.for<[string, string, boolean]>([
   expect(syntaxOf(one) === syntaxOf(other)).toBe(isSame);
 });
 
-test('any text has an answer', () => {
+test('any text has an answer', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'()[]{},.\'"`/*\\ \na', '=>', '...') });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (one, other) => parametersOf(one) >= 0 && typeof isSameFunction(one, other) === 'boolean'),
   );
 });

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { type OwnFiles, ownFilesOf } from './own-files.js';
 import { sourceTokensOf } from './source-tokens.js';
@@ -87,7 +87,7 @@ test('a module that is not a file has no digest', () => {
   expect(ownFilesOf('https://example.com/hotel.js', [])).toBeUndefined();
 });
 
-test('any text has tokens', () => {
+test('any text has tokens', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'(){}@#\'"`/*\\ \na1', '${', 'import') });
-  fc.assert(fc.property(text, (source) => sourceTokensOf(source).every((token) => source.includes(token.text))));
+  await fc.assert(fc.property(text, (source) => sourceTokensOf(source).every((token) => source.includes(token.text))));
 });

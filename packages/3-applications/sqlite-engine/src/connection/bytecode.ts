@@ -30,7 +30,7 @@ export function bytecodeOf(connection: PlainConnection, sql: string): Bytecode {
   const program = connection.watched(() => {
     const statement = connection.native.prepare(`EXPLAIN ${sql.replace(/^[\s;]+/, '')}`);
     statement.setReturnArrays(true);
-    return statement.all() as Instruction[];
+    return statement.all() as unknown as Instruction[];
   });
   const all = (...opcodes: string[]): Instruction[] => program.filter(([, opcode]) => opcodes.includes(opcode));
   const names = (opcode: string): Set<string> => new Set(all(opcode).map(({ 5: p4 }) => p4?.split('(', 1)[0] ?? ''));

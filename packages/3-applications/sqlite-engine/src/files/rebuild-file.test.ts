@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryFolder } from '@flotilla/fleet';
 import { openToRead, openToWrite } from '@flotilla/storage-node/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openPlain } from '../../test/plain-database.js';
 import { rebuildFile } from './rebuild-file.js';
@@ -43,7 +43,7 @@ test('any database keeps its rows, rowids and schema, and loses its free pages',
     // Around this size, the schema fits a page, but not the first one.
     comment: fc.oneof(fc.constant(0), fc.integer({ min: 2_900, max: 3_500 })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(shape, ({ pageBytes, encoding, autoVacuum, rows, bytes, tables, comment }) => {
       const [from, to] = [join(folder.path, `${count++}`), join(folder.path, `${count++}`)];
       const database = openPlain(from);
@@ -99,7 +99,7 @@ test('a file with any damage ends in a result or an error, and is never read for
     );
   }
   const sound = readFileSync(from);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(sound.length / 512 - 2), fc.nat(15), fc.nat(255), (page, at, byte) => {
       const bytes = Buffer.from(sound);
       bytes[512 * (page + 1) + at] = byte;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
 import { type ChangedFile, PAGE_BYTES } from '@flotilla/tenants/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { remainsAmong } from './undone-rows.js';
 import { clearUnusedSpace } from './unused-space.js';
@@ -26,7 +26,7 @@ test('clearing the remains of undone rows leaves none of them, and changes no ro
   await using folder = await temporaryFolder();
   let runs = 0;
   const rows = fc.array(fc.tuple(fc.maxSafeInteger(), SIZE), { minLength: 10, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, (all) => {
       const path = join(folder.path, `${runs++}`);
       const contentAfter = (sql: string): string => {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryFolder } from '@flotilla/fleet';
 import type { DiskFile } from '@flotilla/storage/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openPlain } from '../../test/plain-database.js';
 import { committedSince } from './wal-frames.js';
@@ -28,7 +28,7 @@ test('a commit with any changed bit is refused, also behind one that was read be
   const [first, second] = await logs();
   const { end } = committedSince(fileOf(first), undefined)!;
   expect(committedSince(fileOf(second), end)).toMatchObject({ pages: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat((second.length - HEADER_BYTES) / FRAME_BYTES - 1),
       fc.oneof(fc.nat(55), fc.nat(FRAME_BYTES)),

@@ -1,5 +1,5 @@
 import { compareHistory } from '@flotilla/tenants/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { migrationOf } from './migration-files.js';
 import { identityOf, listOf } from './migration-identities.js';
@@ -139,9 +139,9 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
   expect(pendingOf(given)).toEqual(pending);
 });
 
-test('without marks, exactly the texts that have not run are pending, in any order', () => {
+test('without marks, exactly the texts that have not run are pending, in any order', async () => {
   const texts = fc.shuffledSubarray(Array.from({ length: 8 }, (_, at) => `CREATE TABLE t${at} (a)`));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, texts, (ran, list) => {
       expect(pendingOf({ ran, list, reverted: ran })).toEqual(list.flatMap((sql, at) => (ran.includes(sql) ? [] : at)));
     }),

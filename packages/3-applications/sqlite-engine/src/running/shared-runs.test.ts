@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { RunSpec } from '@flotilla/tenants/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { tenantsIn } from '../../test/engine-tenants.js';
 import { SharedFile } from './shared-file.js';
@@ -68,7 +68,7 @@ test('tenants that share a connection get the results of their own, and no byte 
       file.close();
     }
   });
-  fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 25 });
   expect(shared.mock.calls.length).toBeGreaterThan(50);
 });
 

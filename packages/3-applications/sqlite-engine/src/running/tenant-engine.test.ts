@@ -24,6 +24,10 @@ const FUNCTIONS = {
       for (const until = performance.now() + 700; performance.now() < until;) db.exec(sql);
     },
     insert: (db: Database, text: string) => db.sql.exec('INSERT INTO t VALUES (?)', text).rowsWritten,
+    bindUndefined: (db: Database, sql: string) =>
+      db.prepare(sql).run((sql.includes(':a') ? { a: undefined } : undefined) as never),
+    bindUnknownName: (db: Database, sql: string) =>
+      db.prepare(sql, { allowUnknownNamedParameters: true }).run({ a: 1, b: undefined } as never).changes,
     loop,
     ignoreError(db: Database, sql: string) {
       try {
@@ -100,6 +104,21 @@ test.each([
   using run = engine.run(orderOf('commands', [[name, argument]]));
   const refusal = { code: 'InvalidArgument', message: expect.stringContaining(code) };
   expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining(refusal));
+});
+
+test.each(['INSERT INTO t VALUES (?)', 'INSERT INTO t VALUES (:a)', 'SELECT ?', 'SELECT :a'])(
+  'a parameter that is undefined is refused on every runtime: %s',
+  async (sql) => {
+    const { engine, orderOf } = await newEngine();
+    using run = engine.run(orderOf('commands', [['bindUndefined', sql]]));
+    expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'ERR_INVALID_ARG_TYPE' }));
+  },
+);
+
+test('a property that is undefined does no harm if the statement may ignore it', async () => {
+  const { engine, orderOf } = await newEngine();
+  using run = engine.run(orderOf('commands', [['bindUnknownName', 'INSERT INTO t VALUES (:a)']]));
+  expect(settle(run.outcomes[0]![0]!)).toBe(1);
 });
 
 test('a query cannot make a value that is far larger than its tenant', async () => {

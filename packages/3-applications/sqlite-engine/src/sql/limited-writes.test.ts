@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limitRefusal } from './limited-writes.js';
 
@@ -26,9 +26,9 @@ test.each([
   expect(adviceFor(sql)).toBe(advice);
 });
 
-test('no sequence of words makes it throw, and other errors stay as they are', () => {
+test('no sequence of words makes it throw, and other errors stay as they are', async () => {
   const word = fc.constantFrom(..."delete update from or set t where order limit returning ( ) ; ' --".split(' '));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word), (words) => {
       expect(limitRefusal(words.join(' '), SYNTAX)?.code ?? 'InvalidArgument').toBe('InvalidArgument');
       expect(limitRefusal(words.join(' '), new Error('no such table: t'))).toBeUndefined();

@@ -44,7 +44,15 @@ export function argumentsOf({ named, values }: Bindings): SqlValue[] {
   // `node:sqlite` would take a Date or an array in the first place for an empty list of names, and bind NULL.
   if (values.some((value) => typeof value === 'object' && value !== null && !isBytes(value)))
     throw invalidArgument('parameters', 'a parameter must be null, a number, a bigint, a string or bytes');
-  return (named === undefined ? values : [Object.fromEntries(named), ...values]) as SqlValue[];
+  const positional = values.map(orUnbindable);
+  if (named === undefined) return positional;
+  const byName = Object.fromEntries(Array.from(named, ([name, value]) => [name, orUnbindable(value)]));
+  return [byName, ...positional] as SqlValue[];
+}
+
+/** Node binds `undefined` as NULL, and Deno refuses it. Both refuse a symbol, unless the statement lacks its name. */
+function orUnbindable(value: SqlValue | undefined): SqlValue {
+  return value === undefined ? (Symbol('undefined') as never) : value;
 }
 
 function valueOf(value: unknown): SqlValue {

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { kindOf, tableOf } from './statement-kind.js';
 import { statementsOf, tokensOf } from './tokens.js';
 
-test('a script is split at the semicolons between its statements, and at no others', () => {
+test('a script is split at the semicolons between its statements, and at no others', async () => {
   const statement = fc.constantFrom(
     "SELECT ';', 'it''s;', \"a;\", [b;], `c;` /* ; */;",
     'SELECT 1 -- ;\n;',
@@ -12,20 +12,20 @@ test('a script is split at the semicolons between its statements, and at no othe
     'END;',
   );
   const between = fc.constantFrom('', ' ;\n', '--> statement-breakpoint\r\n', "/* ' */", '\uFEFF');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(between, statement)), between, (parts, last) => {
       expect([...statementsOf(parts.flat().join('') + last)]).toEqual(parts.map(([, sql]) => sql));
     }),
   );
 });
 
-test('any text is read without an error, and splitting it loses no token', () => {
+test('any text is read without an error, and splitting it loses no token', async () => {
   const piece = fc.oneof(
     fc.constantFrom(...'\'"`[];-/*\n( '.split(''), 'with', 'pragma', 'create trigger'),
     fc.string(),
   );
   const withoutSemicolons = (sql: string): string[] => tokensOf(sql).filter((token) => token !== ';');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const text = pieces.join('');
       expect([...statementsOf(text)].flatMap(withoutSemicolons)).toEqual(withoutSemicolons(text));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
   addCall,
@@ -102,7 +102,7 @@ test('the stored form has hashes of names, and no values', () => {
   expect(storedShapeOf(shapeOf([[{ a: 'secret' }]], 3))).toEqual([0, [0x350ca8af, [3, [0xe40c292c, [3]]]]]);
 });
 
-test('each call that was made fits, also after shapes are joined and stored', () => {
+test('each call that was made fits, also after shapes are joined and stored', async () => {
   const calls = fc.array(
     fc.array(
       fc.oneof(fc.jsonValue(), fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 1 }), { maxKeys: 60, size: 'max' })),
@@ -110,7 +110,7 @@ test('each call that was made fits, also after shapes are joined and stored', ()
     ),
     { maxLength: 6 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(calls, calls, (some, others) => {
       const shape = shapeOf(some);
       addShape(shape, shapeOf(others));

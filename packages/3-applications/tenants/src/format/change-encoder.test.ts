@@ -1,6 +1,6 @@
 import { crc32c, equals } from '@flotilla/bytes';
 import { Prng } from '@flotilla/runtime/virtual';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryDisk } from '../../test/memory-disk.js';
 import { noteChecksums } from '../files/received-file.js';
@@ -38,12 +38,12 @@ function chunksOf(encoder: ChangeEncoder): Chunk[] {
   return chunks;
 }
 
-test('changes give the new file, its sum and its second file, also when they are applied again to a later one', () => {
+test('changes give the new file, its sum and its second file, also when they are applied again to a later one', async () => {
   const sizes = fc.oneof(
     fc.integer({ min: 1, max: 6 }),
     fc.integer({ min: SMALL_PAGES_MAX - 1, max: SMALL_PAGES_MAX + 2 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.array(sizes, { minLength: 1, maxLength: 5 }), (seed, steps) => {
       const [prng, disk] = [new Prng(seed), memoryDisk()];
       let file = new Uint8Array(0);

@@ -3,7 +3,7 @@ import { ByteWriter, concat, decode, encode, MalformedBytes, toHex } from '@flot
 import { encodeJointEnvelope } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { PACKED_PAGES, qualifiedKey, TENANT_BLOCK } from '@flotilla/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryDisk } from '../../test/memory-disk.js';
 import { fileNameOf } from '../files/tenant-paths.js';
@@ -165,19 +165,13 @@ test('mutated bytes are read, or refused with a typed error', async () => {
     ],
   ];
   await fc.assert(
-    fc.asyncProperty(
-      fc.constantFrom(...cases),
-      fc.nat(),
-      fc.nat(255),
-      fc.nat(3),
-      async ([whole, read], at, byte, cut) => {
-        try {
-          await read(whole.with(at % whole.length, byte).subarray(0, whole.length - cut));
-        } catch (error) {
-          expect(isFlotillaError(error) || error instanceof MalformedBytes, String(error)).toBe(true);
-        }
-      },
-    ),
+    fc.property(fc.constantFrom(...cases), fc.nat(), fc.nat(255), fc.nat(3), async ([whole, read], at, byte, cut) => {
+      try {
+        await read(whole.with(at % whole.length, byte).subarray(0, whole.length - cut));
+      } catch (error) {
+        expect(isFlotillaError(error) || error instanceof MalformedBytes, String(error)).toBe(true);
+      }
+    }),
     { numRuns: 2_000 },
   );
 });

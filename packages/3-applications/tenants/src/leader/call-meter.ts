@@ -135,7 +135,10 @@ export class CallMeter {
   /** @param report Gets the number of events that were left out since the last one */
   #unlessQuiet(event: EventName, name: string, report: (skipped: number) => void): void {
     const [now, quiet] = [this.#member.runtime.now(), this.#quiet.get(`${event} ${name}`)];
-    if (quiet !== undefined && now < quiet.until) return void quiet.skipped++;
+    if (quiet !== undefined && now < quiet.until) {
+      quiet.skipped++;
+      return;
+    }
     this.#quiet.set(`${event} ${name}`, { until: now + QUIET_MS, skipped: 0 });
     report(quiet?.skipped ?? 0);
   }

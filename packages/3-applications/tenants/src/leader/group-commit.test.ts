@@ -20,7 +20,7 @@ test('an idle group submits at once, and a busy one collects changes until a rou
   const [a, b, c] = [join(1, 'a'), join(1, 'b'), join(1, 'c')];
   expect([...submitted.keys()]).toEqual(['a']);
   expect(await turn()).toBe('abc');
-  void [join(1, 'd'), join(1, 'e'), join(2, 'x')];
+  void Promise.all([join(1, 'd'), join(1, 'e'), join(2, 'x')]);
   expect(await turn()).toBe('abcx');
 
   submitted.get('b')?.resolve('done');

@@ -41,7 +41,7 @@ export interface FileHost {
  */
 export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   /** @internal */
-  readonly leavesCommandsUnchanged: true = true;
+  readonly leavesCommandsUnchanged = true;
   readonly erasable: Erasable = this;
   readonly runningAhead: RunningAhead = this;
   fileEntries = 0;

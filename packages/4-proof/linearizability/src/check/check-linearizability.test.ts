@@ -176,7 +176,12 @@ describe('checking in time slices', () => {
 
   test('pauses between slices, and gives the same verdict', async () => {
     let pauses = 0;
-    const options = { budget: { steps: 200_000 }, pause: async () => void pauses++ };
+    const options = {
+      budget: { steps: 200_000 },
+      pause: async () => {
+        pauses++;
+      },
+    };
     const verdict = await checkLinearizabilityInSlices(keyValue(), hard, options);
     expect(verdict).toEqual(checkLinearizability(keyValue(), hard, { budget: { steps: 200_000 } }));
     expect(pauses).toBeGreaterThan(5);

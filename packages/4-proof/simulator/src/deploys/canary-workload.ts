@@ -161,7 +161,9 @@ export class CanaryWorkload implements Workload {
         this.#watch(this.#call(this.#tenants, true));
       else {
         const [tenants, isStable] = [process.tenants<CanaryCalls>(), process.code === STABLE.code];
-        runtime?.nextTurn(() => void (this.#isPaused || this.#watch(this.#call(tenants, isStable))));
+        runtime?.nextTurn(() => {
+          if (!this.#isPaused) this.#watch(this.#call(tenants, isStable));
+        });
       }
     }
   }

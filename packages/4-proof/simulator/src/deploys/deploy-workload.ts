@@ -80,7 +80,9 @@ export class DeployWorkload implements Workload {
       else if (!(process.verdict instanceof Error)) {
         const release = this.#releases.find(({ code }) => code === process.code) ?? FIRST_RELEASE;
         const caller = { tenants: process.tenants<ReleaseCalls>(), release, member: name };
-        runtime?.nextTurn(() => void (this.#isStopped || this.#watch(this.#call(caller))));
+        runtime?.nextTurn(() => {
+          if (!this.#isStopped) this.#watch(this.#call(caller));
+        });
       }
     }
   }

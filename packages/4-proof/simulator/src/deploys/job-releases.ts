@@ -25,7 +25,9 @@ function runAndRepeat(db: Database, ...args: number[]): void {
 
 const COMMANDS = {
   /** It may be called again. */
-  start: (db: Database): void => void (jobIn(db).runs === 0 && runAndRepeat(db)),
+  start: (db: Database): void => {
+    if (jobIn(db).runs === 0) runAndRepeat(db);
+  },
   run: (db: Database): void => runAndRepeat(db),
   /** Returns whether the timer in the row was the job's. */
   stop: (db: Database): boolean => db.cancel(jobIn(db).timer),

@@ -111,7 +111,9 @@ export class Rollout {
 
   #restart(node: SimulatedNode): void {
     const { life } = node;
-    const restarted = node.stop().then(() => void (node.life === life && this.#start(node)));
+    const restarted = node.stop().then(() => {
+      if (node.life === life) this.#start(node);
+    });
     this.#cluster.background(`restart of ${node.name}`, restarted);
   }
 

@@ -128,7 +128,9 @@ test('a stand-in streams into its instance, and each piece is stored once, throu
         state.pieces++;
         state.text += text;
       },
-      answered: () => void answers++,
+      answered: () => {
+        answers++;
+      },
       leave() {
         this.remove();
       },

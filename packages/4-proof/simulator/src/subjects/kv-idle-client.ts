@@ -103,7 +103,10 @@ export class KvIdleClient {
     const what = `a client that was idle while ${replaced || 'no member'} was replaced`;
     try {
       // Any reachable node supplies the map, even if the leader is unreachable.
-      if (this.#isLeaderTurnedOff()) return void (await this.#client.admin.members.list({ timeoutMs: ANSWER_MS }));
+      if (this.#isLeaderTurnedOff()) {
+        await this.#client.admin.members.list({ timeoutMs: ANSWER_MS });
+        return;
+      }
       await this.#client.put(KEY, 'awake', { timeoutMs: ANSWER_MS });
       await withDeadline(
         this.#runtime,

@@ -75,11 +75,9 @@ class SearchWorkload implements Workload {
       );
       const searcher = new Searcher(orders, this.#model, this.#counts);
       this.#searchers.push(searcher);
-      this.#repeat(
-        prng.fork(`reader ${number}`),
-        4,
-        async (own) => void (await searcher.search(own.pick(INDEXES), own, 500)),
-      );
+      this.#repeat(prng.fork(`reader ${number}`), 4, async (own) => {
+        await searcher.search(own.pick(INDEXES), own, 500);
+      });
       for (const index of INDEXES) {
         const following = searcher.follow(
           index,

@@ -39,7 +39,9 @@ function stockMachine(): AnyMachine {
         state.left--;
         this.send('order', this.sender?.key, 'reserved');
       },
-      release: (state) => void state.left++,
+      release: (state) => {
+        state.left++;
+      },
     },
   });
 }

@@ -115,12 +115,13 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
   async transfer(client, number, prng, begunAtMs) {
     const wait = { timeoutMs: TIMEOUT_MS };
     if (prng.chance(0.1))
-      return await client.lock(
-        '{till}',
-        wait,
-        async (lock) => void (await client.put(RECEIPTS + number, '', { ...wait, lock })),
-      );
-    if (prng.chance(0.1)) return void (await client.put(RECEIPTS + number, '', wait));
+      return await client.lock('{till}', wait, async (lock) => {
+        await client.put(RECEIPTS + number, '', { ...wait, lock });
+      });
+    if (prng.chance(0.1)) {
+      await client.put(RECEIPTS + number, '', wait);
+      return;
+    }
     const [kind, key] = [prng.pick(KINDS), prng.pick(KEYS)];
     const accounts = client.machine<typeof ledger>(kind);
     const payment: Payment = {

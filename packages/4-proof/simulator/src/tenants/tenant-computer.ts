@@ -53,7 +53,9 @@ export class TenantComputer {
     const { name } = this;
     const runtime = world.createRuntime();
     const isAlive = (): boolean => this.process?.runtime === runtime;
-    const report = (what: string): void => void (isAlive() && sawDamage(`${name}: ${what}`));
+    const report = (what: string): void => {
+      if (isAlive()) sawDamage(`${name}: ${what}`);
+    };
     const disk = new SimulatedTenantDisk(this.#files, runtime, () => isAlive() && beforeStep(this));
     const runner = new ModelRunner(disk, runtime, (key) =>
       report(`a call on ${key} has read a file that is not exact`),

@@ -88,7 +88,9 @@ export class TenantProcess implements ApplicationInstance {
     });
     tenants.accepted.then(
       () => (this.verdict = 'accepted'),
-      (error: unknown) => void (isFlotillaError(error, 'InvalidConfig') && (this.verdict = error)),
+      (error: unknown) => {
+        if (isFlotillaError(error, 'InvalidConfig')) this.verdict = error;
+      },
     );
     let ofGateway = client;
     const groupsWith = (given: Gateway['client']): KvGroups => {

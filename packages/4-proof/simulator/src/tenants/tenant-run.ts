@@ -123,7 +123,9 @@ export class TenantRun {
           .catch((error: unknown) => (isFlotillaError(error) ? error.outcome : 'unknown'));
         this.#commands.get(key)?.set(id, result as number);
       },
-      remove: async (key) => void (await writer().machine().remove(key, options)),
+      remove: async (key) => {
+        await writer().machine().remove(key, options);
+      },
       isolateFollower: () => {
         const { name } = (this.#isolated = this.#computers.find(
           ({ process }) => process?.server?.node.groupStatus(GROUP).role === 'follower',

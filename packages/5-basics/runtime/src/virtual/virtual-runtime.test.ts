@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { delay } from '../waits.js';
 import { VirtualWorld } from './virtual-world.js';
@@ -28,7 +28,7 @@ describe('a clock whose drift changes', () => {
       ms: fc.double({ min: 0, max: 3000, noNaN: true }),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
         const world = new VirtualWorld();
         const runtime = world.createRuntime();
         let shown = 0;

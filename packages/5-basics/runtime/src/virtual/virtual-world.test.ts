@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runtimeConformance } from '../conformance.js';
 import { systemRuntime } from '../system.js';
@@ -86,7 +86,7 @@ describe('order', () => {
   test('any timers, some cancelled, fire in their order, whatever order they were set in', async () => {
     const timer = fc.record({ source: fc.nat(2), ms: fc.nat(20), cancelled: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(fc.array(timer, { maxLength: 60 }), async (timers) => {
+      fc.property(fc.array(timer, { maxLength: 60 }), async (timers) => {
         const world = new VirtualWorld();
         const runtimes = [world.createRuntime(), world.createRuntime(), world.createRuntime()];
         const fired: number[] = [];
@@ -215,7 +215,7 @@ describe('separate clocks per runtime', () => {
     });
     const delays = fc.array(fc.double({ min: 0, max: 5000, noNaN: true }), { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(options, delays, async (clock, delaysMs) => {
+      fc.property(options, delays, async (clock, delaysMs) => {
         const world = new VirtualWorld();
         const runtime = world.createRuntime(clock);
         for (const ms of delaysMs) {

@@ -142,5 +142,5 @@ async function finishPartial(storage: NodeStorage, { group, mark, content }: Wri
   const writer = await storage.snapshots.create(group, mark, { resume: true });
   await writer.write(content.subarray(writer.offset));
   const snapshot = await writer.commit({ size: content.length, checksum: crc32c(content) });
-  for await (const piece of storage.snapshots.read(snapshot)) void piece;
+  for await (const _ of storage.snapshots.read(snapshot));
 }

@@ -117,7 +117,9 @@ export class ScriptRun {
     await Promise.all([this.append(2), this.resume(1)]);
     await this.#storage.snapshots.prune(1, { below: index });
     quiet();
-    await Promise.all([this.append(1), this.save(), this.save(), this.#commit(await this.#write(2, index + 1, 2))]);
+    const underWay = [this.append(1), this.save(), this.save()];
+    const written = await this.#write(2, index + 1, 2);
+    await Promise.all([...underWay, this.#commit(written)]);
     if (round % 2 === 1) await this.#pruneAll(2);
     quiet();
     const forgotten = await this.#write(3, index, 2);

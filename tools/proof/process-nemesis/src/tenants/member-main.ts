@@ -33,8 +33,12 @@ const starting = replicateSqlite({
   compaction: { entries: compactionEntries, bytes: compactionBytes },
   joinRetry: { maxBackoffMs: joinRetryMaxBackoffMs },
   // `onFailed` reports that event, unless `group.stopped` does.
-  log: (line) => void (line.includes('"server.failed"') || process.stderr.write(`${line}\n`)),
-  onFailed: (error) => void (error.code === 'GroupStopped' || exitWith(error)),
+  log: (line) => {
+    if (!line.includes('"server.failed"')) process.stderr.write(`${line}\n`);
+  },
+  onFailed: (error) => {
+    if (error.code !== 'GroupStopped') exitWith(error);
+  },
 }).catch(exitWith);
 // The process must then end by itself.
 process.once('SIGTERM', () => void starting.then((member) => member.stop()).catch(exitWith));

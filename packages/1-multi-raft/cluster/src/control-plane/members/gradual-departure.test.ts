@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { initialRoutingTable, planReplicaMoves, type ReplicaPlanInput } from '@flotilla/routing';
 import { blockedRemovals, nodesInState, targetsAfter, withNodeState } from '@flotilla/routing/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fiveServers, withTarget } from '../../../test/sample-metadata.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
@@ -68,7 +68,7 @@ test('a removal that is blocked by full nodes names the quota that they lack', (
   expect(blocked).toEqual([{ node: 3, reason: expect.stringContaining('disk') }]);
 });
 
-test('every removal that is accepted ends, however removals and moves overlap', () => {
+test('every removal that is accepted ends, however removals and moves overlap', async () => {
   const steps = fc.array(fc.constantFrom(...ALL, planned, arrived), { maxLength: 12, size: 'max' });
   const property = fc.property(fc.constantFrom(1, 2, 3), steps, (replicationFactor, story) => {
     const routing = initialRoutingTable({ nodes: [1, 2, 3], dataGroups: 3, replicationFactor });
@@ -86,5 +86,5 @@ test('every removal that is accepted ends, however removals and moves overlap', 
     // Two voters may shrink to one.
     expect(nodesInState(state.topology, 'active').length).toBeGreaterThanOrEqual(replicationFactor === 3 ? 3 : 1);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

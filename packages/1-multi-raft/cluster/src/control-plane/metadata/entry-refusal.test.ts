@@ -6,7 +6,7 @@ import { entryRefusal, NODE_ID_MAX } from './entry-refusal.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState } from './metadata-state.js';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const moved: ClusterChange = { kind: 'routing', change: { kind: 'move-vshard', vshard: 5, group: 2 } };
 const reserved = (node: number): ClusterChange => ({ kind: 'topology', change: { kind: 'reserve', node } });
@@ -110,8 +110,8 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
   fc.record({ kind: kind('batch'), changes: fc.array(change, { maxLength: 4 }) }),
 );
 
-test('every accepted entry can be applied, and the resulting state round-trips', () => {
-  fc.assert(
+test('every accepted entry can be applied, and the resulting state round-trips', async () => {
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 20 }), (entries) => {
       let state = EMPTY_METADATA;
       for (const [place, each] of [found, ...entries].entries()) {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterChange } from './cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const hex = (bytes: number) => fc.uint8Array({ minLength: bytes, maxLength: bytes }).map(toHex);
 const id = fc.integer({ min: 1, max: 2 ** 40 });
@@ -120,16 +120,16 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
 );
 
 describe('commands of group 0', () => {
-  test('every entry round-trips', () => {
-    fc.assert(
+  test('every entry round-trips', async () => {
+    await fc.assert(
       fc.property(entry, (each) => {
         expect(decodeMetadataEntry(encodeMetadataEntry(each))).toEqual(each);
       }),
     );
   });
 
-  test('arbitrary bytes fail with a typed error', () => {
-    fc.assert(
+  test('arbitrary bytes fail with a typed error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           decodeMetadataEntry(bytes);
@@ -143,8 +143,8 @@ describe('commands of group 0', () => {
     );
   });
 
-  test('a truncated command, or one with trailing bytes, is refused', () => {
-    fc.assert(
+  test('a truncated command, or one with trailing bytes, is refused', async () => {
+    await fc.assert(
       fc.property(entry, fc.nat(), (each, cut) => {
         const bytes = encodeMetadataEntry(each);
         expect(() => decodeMetadataEntry(bytes.subarray(0, cut % bytes.length))).toThrow(/MalformedFrame/);

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { evenCut, weightOf } from './keyspace-cut.js';
 
 const sharesOf = (weights: readonly number[]) => weights.map((weight, at) => ({ keyspace: 10 * at, weight }));
 
-test('the cut is the most even one that keeps keyspaces whole', () => {
-  fc.assert(
+test('the cut is the most even one that keeps keyspaces whole', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(50), { maxLength: 8 }), fc.nat(100), (weights, rest) => {
       const shares = sharesOf(weights);
       const reliefOf = (leaving: number) => Math.min(leaving, rest + weightOf(shares) - leaving);

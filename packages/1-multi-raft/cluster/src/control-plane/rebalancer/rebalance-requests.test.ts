@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import { REBALANCE } from './sweep-report.js';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 function roundTrip<T>(codec: Codec<T>, value: T): T {
   const writer = new ByteWriter(16);
@@ -36,8 +36,8 @@ const load: fc.Arbitrary<NodeLoad> = fc.record({
 });
 
 describe('the codecs of the rebalancer', () => {
-  test('the load of a node round-trips', () => {
-    fc.assert(
+  test('the load of a node round-trips', async () => {
+    await fc.assert(
       fc.property(load, (each) => {
         expect(roundTrip(NODE_LOAD.answer, each)).toEqual(each);
       }),
@@ -45,9 +45,9 @@ describe('the codecs of the rebalancer', () => {
     );
   });
 
-  test('the memory of a node round-trips, with stable bytes', () => {
+  test('the memory of a node round-trips, with stable bytes', async () => {
     const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
-    fc.assert(
+    await fc.assert(
       fc.property(load, fc.boolean(), (each, isKnown) => {
         const sent = isKnown ? { ...each, memory } : each;
         expect(roundTrip(NODE_LOAD_WITH_MEMORY.answer, sent)).toEqual(sent);

@@ -1,7 +1,7 @@
 import { type Entry, EntryType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { GroupLog } from './group-log.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const CONF = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
@@ -116,13 +116,13 @@ describe('GroupLog', () => {
     expect(log.compactionIndexKeeping(0, 1_000)).toBe(4);
   });
 
-  test('matches a plain array of entries under random operations', () => {
+  test('matches a plain array of entries under random operations', async () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('append' as const), back: fc.nat(5), count: fc.integer({ min: 1, max: 6 }) }),
       fc.record({ kind: fc.constant('compact' as const), keep: fc.nat(8) }),
       fc.record({ kind: fc.constant('install' as const), ahead: fc.integer({ min: 1, max: 9 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const log = new GroupLog();
         let base = 0;

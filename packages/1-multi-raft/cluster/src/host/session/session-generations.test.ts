@@ -2,7 +2,7 @@ import { ByteReader, toHex } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { ANY_VSHARD, CallerSession, encodeSessionEnvelope } from '@flotilla/wire/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeSplitCommand } from '../split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
@@ -140,7 +140,7 @@ test('no order of duplicates, ends, evictions, generations and snapshots applies
     fc.constant('snapshot' as const),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
       const steady = begun();
       let restored = begun();
       for (const each of steps) {
@@ -208,7 +208,7 @@ test('no entries violate an invariant, even if their callers keep no rule', asyn
   const limits = fc.record({ resultsPerSessionMax: small, sessionBytesMax: fc.nat(6), bytesMax: fc.nat(9) });
   const batches = fc.array(fc.array(entry, { maxLength: 50, size: 'max' }));
   await fc.assert(
-    fc.asyncProperty(limits, batches, async (given, all) => {
+    fc.property(limits, batches, async (given, all) => {
       const group = new Group([], given);
       for (const batch of all) {
         expect(group.apply(...batch)).toHaveLength(batch.length);

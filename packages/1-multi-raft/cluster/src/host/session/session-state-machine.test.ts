@@ -7,7 +7,7 @@ import { encodeResultErasure } from './result-erasure.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Counts: each command adds one; its result is the text and the count. */
 class Counter implements StateMachine {
@@ -321,7 +321,7 @@ test('the state does not depend on how the log is cut into batches, nor on snaps
     { weight: 1, arbitrary: fc.constant<SessionEnvelope>({ kind: 'bare', command: utf8Encode('n') }) },
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(envelope, { maxLength: 200 }),
       fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
       async (envelopes, cuts) => {

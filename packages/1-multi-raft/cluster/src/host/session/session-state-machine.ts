@@ -60,7 +60,7 @@ interface Repeated {
  */
 export class SessionStateMachine implements StateMachine {
   /** @internal */
-  readonly leavesCommandsUnchanged: true = true;
+  readonly leavesCommandsUnchanged = true;
   readonly inner: StateMachine;
   /** These exist if the wrapped machine is on disk. The sessions are then part of each checkpoint's record. */
   declare readonly open?: NonNullable<StateMachine['open']>;

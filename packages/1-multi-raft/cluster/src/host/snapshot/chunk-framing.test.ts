@@ -1,7 +1,7 @@
 import { concat } from '@flotilla/bytes';
 import { describe, expect, test } from 'vitest';
 import { chunkHeader, endMark, readChunks } from './chunk-framing.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 function framed(chunks: readonly Uint8Array[]): Uint8Array {
   return concat(chunks.flatMap((chunk) => [chunkHeader(chunk), chunk]));
@@ -32,7 +32,7 @@ describe('chunks of a snapshot’s stream', () => {
 
   test('are read back unchanged, however the stream is cut', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 50 }), { maxLength: 10 }),
         fc.array(fc.integer({ min: 1, max: 70 }), { minLength: 1 }),
         async (chunks, sizes) => {

@@ -26,7 +26,9 @@ async function prepared(restore: StateMachine['restore']) {
   return { files, restored: () => restoreMachine(machine, store.read(snapshot)) };
 }
 
-const readOne: StateMachine['restore'] = async (chunks) => void (await chunks[Symbol.asyncIterator]().next());
+const readOne: StateMachine['restore'] = async (chunks) => {
+  await chunks[Symbol.asyncIterator]().next();
+};
 
 test.each<[string, StateMachine['restore']]>([
   ['reads one piece, and does not end the iteration', readOne],

@@ -1,4 +1,4 @@
-import { type Cipher, createCipheriv } from 'node:crypto';
+import { type Cipheriv, createCipheriv } from 'node:crypto';
 
 export const SEED_BYTES = 16;
 const STEP_BYTES = 1_024;
@@ -7,7 +7,7 @@ const STEP_BYTES = 1_024;
  * The random bytes of one command or migration: the key stream of AES-128 in counter mode, with the seed as its key.
  */
 export class SeededRandom {
-  readonly #cipher: Cipher;
+  readonly #cipher: Cipheriv;
   #left: Uint8Array = new Uint8Array(0);
 
   constructor(seed: Uint8Array) {

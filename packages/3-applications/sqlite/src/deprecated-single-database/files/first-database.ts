@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import type { DatabaseSync } from 'node:sqlite';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { checkText, CREATE_HISTORY, openNative, tokensOf } from '@flotilla/sqlite-engine/internal';
+import { checkText, CREATE_HISTORY, type NativeDatabase, openNative, tokensOf } from '@flotilla/sqlite-engine/internal';
 import { writeDurably } from './durable-files.js';
 import { checkFile } from './file-worker.js';
 
@@ -57,7 +56,7 @@ function prepareFile(path: string, origin: string): void {
 }
 
 /** @param origin See `Entry` */
-export function addOwnTables(database: DatabaseSync, origin: string): void {
+export function addOwnTables(database: NativeDatabase, origin: string): void {
   database.exec(`BEGIN; ${OWN_TABLES}`);
   // Only Deno's SQLite reads these statistics, so it would visit rows in another order than Node's.
   database.exec('DROP TABLE IF EXISTS sqlite_stat4');

@@ -270,7 +270,7 @@ export interface ErrorDetails {
    */
   InvalidArgument: { readonly argument: string; readonly reason: string };
   /**
-   * The limit `limit` is `maximum`; the actual size is `actual` (docs/reference/limits.md).
+   * The limit `limit` is `maximum`; the size is at least `actual` (docs/reference/limits.md).
    *
    * What to do: Make it smaller (split values, read ranges page by page), or raise the limit on all nodes if it is
    * configurable. Delete a large range with `delete`, outside a transaction.

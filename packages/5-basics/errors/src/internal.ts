@@ -28,7 +28,7 @@ export type { DetailKind } from './error-codes.js';
 export { InvariantViolation } from './flotilla-error.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { ENCODED_ERROR_BYTES_MAX, withOutcome, reasonOf, toFlotillaError } from './wire-form.js';
-export { checkSize, checkSizeSoFar } from './size-limit.js';
+export { checkSize, checkSizeSoFar, sizeExceeded } from './size-limit.js';
 export { shareAmongCopies } from './shared-class.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -1,7 +1,7 @@
 import { toHex } from '@flotilla/bytes';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodePlain, encodePlain, NOT_PLAIN } from './plain-values.js';
+import { decodePlain, encodePlain, NOT_PLAIN, TOO_LARGE } from './plain-values.js';
 import { decodeFirstValue, decodeValue, encodeChecked, encodeValue } from './value-codec.js';
 
 const text = fc.oneof(
@@ -49,9 +49,23 @@ function decodeInGeneral(bytes: Uint8Array): unknown {
 
 test('rows take the direct way, also beyond the first buffer', () => {
   const list = Array.from({ length: 3_000 }, (_, id) => ({ id, title: `Größe ${id}`, at: id + 0.1, owner: null }));
-  const bytes = encodePlain(list, Infinity, () => undefined);
-  expect(toHex(bytes!)).toBe(toHex(encodeChecked(list)));
-  expect(decodePlain(bytes!, () => [NOT_PLAIN, new Uint8Array(0)])).toEqual(list);
+  const bytes = encodePlain(list, Infinity, () => undefined) as Uint8Array;
+  expect(toHex(bytes)).toBe(toHex(encodeChecked(list)));
+  expect(decodePlain(bytes, () => [NOT_PLAIN, new Uint8Array(0)])).toEqual(list);
+});
+
+test('Maps and Sets are written directly, and have the bytes of the general code', async () => {
+  const sets = fc.array(fc.oneof(fc.integer(), fc.string()), { maxLength: 30 }).map((members) => new Set(members));
+  const maps = fc.array(fc.tuple(fc.oneof(fc.string(), sets), sets), { maxLength: 30 }).map((pairs) => new Map(pairs));
+  await fc.assert(
+    fc.property(maps, (map) => {
+      expect(toHex(encodePlain(map, Infinity, () => undefined) as Uint8Array)).toBe(toHex(encodeChecked(map)));
+    }),
+  );
+});
+
+test('the writer says that it has stopped at its limit, so that the general code need not encode the value', () => {
+  expect(encodePlain(['one', 'two', 'three'], 4, () => undefined)).toBe(TOO_LARGE);
 });
 
 test('a list of short floats and large bytes are left to the general code, but rows with a few of those are not', () => {

@@ -6,11 +6,15 @@ import { NESTING_MAX } from './value-limits.js';
 /** The result for a value that needs the general code, which also names any mistake. */
 export const NOT_PLAIN: unique symbol = Symbol('not plain');
 
+/** The result for a value whose first parts exceed the limit. */
+export const TOO_LARGE: unique symbol = Symbol('too large');
+
 /** Ends a direct reading. One error serves all, since a stack trace would cost more than the reading. */
 const GIVEN_UP = /* @__PURE__ */ new Error('not plain');
 
-const MAJOR = { unsigned: 0, negative: 0x20, text: 0x60, array: 0x80, map: 0xa0 };
+const MAJOR = { unsigned: 0, negative: 0x20, text: 0x60, array: 0x80, map: 0xa0, tag: 0xc0 };
 const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, undefined: 0xf7, float64: 0xfb };
+export const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259, selfDescribed: 55_799 } as const;
 const DATE_TAG = 0xc1;
 /** The general code reads a deeper value. */
 const READ_DEPTH_MAX = 16;
@@ -28,19 +32,20 @@ const FLOAT = /* @__PURE__ */ new DataView(new ArrayBuffer(8));
 let spare: Uint8Array | undefined;
 
 /**
- * @param bytesMax Once it has written more, it leaves the value to the general code
+ * @param bytesMax It stops once it has written more
  * @param other Checks and encodes a part that is not plain, such as a Date. Undefined if it cannot be stored
  */
 export function encodePlain(
   value: unknown,
   bytesMax: number,
   other: (part: unknown) => Uint8Array | undefined,
-): Uint8Array | undefined {
+): Uint8Array | typeof TOO_LARGE | undefined {
   const writer = new PlainWriter(spare ?? new Uint8Array(KEPT_BYTES), bytesMax, other);
   spare = undefined;
   const isPlain = writer.value(value, 0);
   if (writer.bytes.length === KEPT_BYTES) spare = writer.bytes;
-  return isPlain ? writer.bytes.slice(0, writer.at) : undefined;
+  if (isPlain) return writer.bytes.slice(0, writer.at);
+  return writer.at > bytesMax ? TOO_LARGE : undefined;
 }
 
 class PlainWriter {
@@ -76,6 +81,8 @@ class PlainWriter {
       for (let at = 0; at < length; at++) if (!this.value(value[at], depth + 1)) return false;
       return true;
     }
+    if (prototype === Set.prototype) return this.#set(value as Set<unknown>, depth + 1);
+    if (prototype === Map.prototype) return this.#map(value as Map<unknown, unknown>, depth + 1);
     const seconds = prototype === Date.prototype ? (value as Date).getTime() / 1_000 : 0;
     if (needs64Bits(seconds)) return this.#head(DATE_TAG, 0) && this.#float(seconds);
     if (prototype !== Object.prototype && prototype !== null) return this.#otherPart(value);
@@ -84,6 +91,20 @@ class PlainWriter {
     this.#head(MAJOR.map, names.length);
     for (const name of names)
       if (!this.#text(name) || !this.value((value as Record<string, unknown>)[name], depth + 1)) return false;
+    return true;
+  }
+
+  #set(members: Set<unknown>, depth: number): boolean {
+    this.#head(MAJOR.tag, TAG.set);
+    this.#head(MAJOR.array, members.size);
+    for (const member of members) if (!this.value(member, depth)) return false;
+    return true;
+  }
+
+  #map(entries: Map<unknown, unknown>, depth: number): boolean {
+    this.#head(MAJOR.tag, TAG.map);
+    this.#head(MAJOR.map, entries.size);
+    for (const [key, item] of entries) if (!this.value(key, depth) || !this.value(item, depth)) return false;
     return true;
   }
 

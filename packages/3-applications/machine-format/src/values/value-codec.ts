@@ -1,6 +1,6 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
 import { concat, fromHex, inThisRealm, toHex } from '@flotilla/bytes/internal';
-import { checkSize, malformedFrame } from '@flotilla/errors/internal';
+import { checkSize, malformedFrame, sizeExceeded } from '@flotilla/errors/internal';
 import {
   decodeFirst,
   type DecodeOptions,
@@ -12,12 +12,11 @@ import {
   Type,
 } from 'cborg';
 import { mayHaveHalfPair, wtf8Decode, wtf8Encode } from './half-pairs.js';
-import { dateOf, decodePlain, encodePlain, NOT_PLAIN } from './plain-values.js';
+import { dateOf, decodePlain, encodePlain, NOT_PLAIN, TAG, TOO_LARGE } from './plain-values.js';
 import { StorableCheck, withoutHalfPairs } from './storable.js';
 import { kindOf } from './value-kind.js';
 import { ANY_VALUE_LIMIT, ARGUMENTS_LIMIT, type ValueLimit } from './value-limits.js';
 
-const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259, selfDescribed: 55_799 } as const;
 /** The tag `selfDescribed`, which changes no value (RFC 8949, section 3.4.6). */
 const SELF_DESCRIBED = /* @__PURE__ */ Uint8Array.of(0xd9, 0xd9, 0xf7);
 const NOT_A_VALUE = 'not a stored value';
@@ -87,8 +86,10 @@ function decodeBigint(content: () => unknown): bigint {
  */
 export function encodeValue(value: unknown, name: string = 'value', limit: ValueLimit = ANY_VALUE_LIMIT): Uint8Array {
   let bytes = encodePlain(value, limit.bytesMax, encodeLeaf);
-  if (bytes === undefined) {
+  if (bytes === undefined || bytes === TOO_LARGE) {
+    // A value that contains itself is too large as well, but the check names the place.
     new StorableCheck(limit).value(value, [name]);
+    if (bytes === TOO_LARGE) throw sizeExceeded(limit.what, limit.bytesMax + 1, limit.bytesMax);
     bytes = encodeChecked(value);
   }
   checkSize(limit.what, bytes.length, limit.bytesMax);

@@ -5,6 +5,8 @@ import { type Fields, isObject, kindOf } from './value-kind.js';
 export const SMALL_BYTES_MAX = 4_096;
 
 const NOT_ASCII = /[\u0080-\uffff]/;
+/** Up to this length, a loop over the characters is faster than the pattern. */
+const SHORT_TEXT = 16;
 
 /**
  * Containers that were once found too large, so that nothing counts them again: merely starting to list the keys of a
@@ -65,9 +67,15 @@ function objectSize(value: object, limit: number): number {
   }
 }
 
+function isAscii(text: string): boolean {
+  if (text.length > SHORT_TEXT) return !NOT_ASCII.test(text);
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= 0x80) return false;
+  return true;
+}
+
 function primitiveSize(value: unknown, limit: number): number {
   if (typeof value === 'string') {
-    return 1 + (value.length <= limit && NOT_ASCII.test(value) ? utf8Encode(value).length : value.length);
+    return 1 + (value.length <= limit && !isAscii(value) ? utf8Encode(value).length : value.length);
   }
   if (typeof value === 'bigint') return 2 + (value.toString(16).length >> 1);
   if (typeof value !== 'number') return 1;

@@ -60,7 +60,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: flotilla }
       containers:
         - name: flotilla
-          image: registry.example/flotilla:0.11.0
+          image: registry.example/flotilla:0.12.0
           args: [serve]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -1,14 +1,17 @@
 import * as fc from 'fast-check';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { encodeFrame } from '../src/http3/frame.js';
 import type { Field } from '../src/http3/qpack.js';
 import { encodeHeaders } from '../src/http3/request-messages.js';
 import { concatBytes, encodeVarint } from '../src/http3/varint.js';
 import { CONNECT, prefixed, RawClient, readAll, statusOf, text, utf8 } from './http3-peers.js';
+import { stopTheClock } from './stopped-clock.js';
 
 const GREASE = encodeFrame(0x1f * 7 + 0x21, utf8('grease'));
 const without = (name: string): readonly Field[] => CONNECT.filter(([key]) => key !== name);
 const withField = (name: string, value: string): readonly Field[] => [...without(name), [name, value]];
+
+stopTheClock();
 
 describe('errors that close the connection, and their codes (RFC 9114)', () => {
   const cases: readonly (readonly [string, number, (client: RawClient) => Promise<unknown>])[] = [
@@ -87,6 +90,7 @@ describe('errors that close the connection, and their codes (RFC 9114)', () => {
   test('no SETTINGS in time', async () => {
     const client = new RawClient({ limits: { requestTimeoutMs: 10 } });
     await client.request(CONNECT);
+    await vi.advanceTimersByTimeAsync(10);
     expect(await client.native.closed).toMatchObject({ by: 'peer', code: 0x10a });
   });
 });
@@ -191,16 +195,12 @@ describe('errors that get a response or close only their stream', () => {
         .then(statusOf)
         .catch(() => 'over');
       expect(['404', 'over']).toContain(asked);
-      await new Promise((resolve) => {
-        setTimeout(resolve, 5);
-      });
+      await vi.advanceTimersByTimeAsync(5);
     }
     expect(await close).toMatchObject({ by: 'peer', code: 0x100 });
   });
 
   test('a request gets its answer although `accept` takes longer than the idle timeout', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    onTestFinished(() => void vi.useRealTimers());
     const verdict = Promise.withResolvers<boolean>();
     const client = new RawClient({ limits: { requestTimeoutMs: 300 }, accept: () => verdict.promise });
     await client.control();
@@ -214,12 +214,15 @@ describe('errors that get a response or close only their stream', () => {
     expect(await client.native.closed).toMatchObject({ by: 'peer', code: 0x100 });
   });
 
-  test('a request stream is reset if its headers do not arrive', async () => {
+  test('a request stream is reset if its headers do not arrive, and the connection stays open', async () => {
     const client = new RawClient({ limits: { requestTimeoutMs: 20 } });
     await client.control();
     const session = await client.request(CONNECT);
     expect(await statusOf(session)).toBe('200');
-    await expect((await client.bidi(Uint8Array.of(1, 9, 0, 0))).read()).rejects.toMatchObject({ code: 'StreamReset' });
+    const unfinished = await client.bidi(Uint8Array.of(1, 9, 0, 0));
+    await vi.advanceTimersByTimeAsync(20);
+    await expect(unfinished.read()).rejects.toMatchObject({ code: 'StreamReset' });
+    expect(await statusOf(await client.request(CONNECT))).toBe('200');
   });
 });
 

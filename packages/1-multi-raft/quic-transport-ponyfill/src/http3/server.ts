@@ -1,5 +1,5 @@
 import { Mailbox } from '../native/mailbox.js';
-import { abortStream, type NativeSession, type NativeStream } from '../native/native-session.js';
+import type { NativeSession, NativeStream } from '../native/native-session.js';
 import type { SessionRequest } from '../session.js';
 import { type ConnectRequest, readRequest } from './connect-request.js';
 import { Http3Connection } from './connection.js';
@@ -128,23 +128,21 @@ class Server implements Http3Server {
     this.#lastRequest = Math.max(this.#lastRequest, stream.id + 4);
     let opened = false;
     try {
-      opened = await this.#answer(stream, reader, await this.#readFields(stream, reader, firstType));
+      opened = await this.#answer(stream, reader, await this.#readFields(reader, firstType));
     } finally {
       if (!opened) this.#connection.refuseSession(stream.id);
     }
   }
 
   /** Reads the fields, with a timeout. */
-  async #readFields(
-    stream: NativeStream,
-    reader: StreamReader,
-    firstType: number,
-  ): Promise<readonly Field[] | undefined> {
+  async #readFields(reader: StreamReader, firstType: number): Promise<readonly Field[] | undefined> {
+    // Once the stream is aborted, its reader sees a truncated frame. That error would close the whole connection.
+    const late = Promise.withResolvers<never>();
     const timer = setTimeout(() => {
-      abortStream(stream, H3_REQUEST_REJECTED);
+      late.reject(new Http3Error('stream', H3_REQUEST_REJECTED, 'the fields of a request did not arrive in time'));
     }, this.#limits.requestTimeoutMs);
     try {
-      return await readHeaders(reader, this.#limits.fieldSectionBytes, firstType);
+      return await Promise.race([readHeaders(reader, this.#limits.fieldSectionBytes, firstType), late.promise]);
     } finally {
       clearTimeout(timer);
     }

@@ -5,6 +5,7 @@ import { quicClose } from '../src/session/ending.js';
 import { FramedCore } from '../src/session/framed-core.js';
 import type { SessionCore } from '../src/session/session-core.js';
 import { MemorySession } from './memory-native.js';
+import { stopTheClock } from './stopped-clock.js';
 
 const { granted, idleTimeoutMs, keepAliveMs } = wholeLimits({});
 const framed = (native: MemorySession, carrier: 'quic' | 'webtransport'): FramedCore =>
@@ -30,6 +31,8 @@ const carriers: readonly (readonly [string, (native: MemorySession) => SessionCo
   ],
   ['raw QUIC', (native) => framed(native, 'quic'), { type: 'failed', error: { code: 'ProtocolViolation' } }],
 ];
+
+stopTheClock();
 
 for (const [name, coreOf, ending] of carriers) {
   test(`a close code is either an application code or a reserved kind: ${name}`, async () => {

@@ -1,14 +1,14 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { connect, listen } from '../src/index.js';
 import { makeCertificate, makeCluster } from './certificates.js';
+import { connect, listen } from './patient-sessions.js';
 
-const MINUTE_MS = 60_000;
+const HOUR_MS = 3_600_000;
 
 afterEach(() => void vi.useRealTimers());
 
 test('an expired client certificate is refused, even if TLS accepted it for a resumed session', async () => {
   const { authority, server } = await makeCluster();
-  const client = await makeCertificate({ commonName: 'client', issuer: authority, toMs: MINUTE_MS });
+  const client = await makeCertificate({ commonName: 'client', issuer: authority, toMs: HOUR_MS });
   const refused: unknown[] = [];
   await using listener = await listen({
     hostname: '127.0.0.1',
@@ -23,7 +23,7 @@ test('an expired client certificate is refused, even if TLS accepted it for a re
   await honest.ready;
 
   // The clock of the libraries below stays where it is.
-  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * MINUTE_MS });
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * HOUR_MS });
   await expect(dial().ready).rejects.toMatchObject({ code: 'ClientCertificateRefused' });
   expect(refused).toContainEqual(expect.objectContaining({ message: expect.stringContaining('has expired') }));
 });

@@ -1,6 +1,7 @@
 // What a peer can make a session hold, and what it cannot: a framed session over a connection in memory, and a peer
 // that writes what it likes.
 import { describe, expect, test, vi } from 'vitest';
+import { turns } from '../../../5-basics/runtime/test/real-io.js';
 import { type ControlFrame, ControlFrameReader, encodeControlFrame, VERSION } from '../src/framing/control-frames.js';
 import { abortFrame, dataHeader, endFrame } from '../src/framing/stream-frames.js';
 import { concatBytes, encodeVarint } from '../src/http3/varint.js';
@@ -8,6 +9,7 @@ import { wholeLimits } from '../src/defaults.js';
 import type { SessionLimits } from '../src/index.js';
 import { FramedCore } from '../src/session/framed-core.js';
 import { type MemoryStream, MemorySession } from './memory-native.js';
+import { stopTheClock } from './stopped-clock.js';
 
 const CLIENT_HELLO: ControlFrame = {
   type: 'client-hello',
@@ -60,14 +62,14 @@ class Scene implements AsyncDisposable {
   async open(number: number, bytes: number, end: Uint8Array = new Uint8Array(0)): Promise<MemoryStream> {
     const stream = await this.peer.openBidirectional();
     await stream.write(concatBytes(encodeVarint(number), data(bytes), end), end.length > 0);
-    await turn();
+    await turns();
     return stream;
   }
 
   async openUnidirectional(number: number, bytes: number, end: Uint8Array): Promise<void> {
     const stream = await this.peer.openUnidirectional();
     await stream.write(concatBytes(encodeVarint(number), data(bytes), end), true);
-    await turn();
+    await turns();
   }
 
   /** The last credit that was given for a stream of the peer. */
@@ -116,10 +118,7 @@ function data(bytes: number): Uint8Array {
   return concatBytes(...frames);
 }
 
-const turn = (): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, 0);
-  });
+stopTheClock();
 
 describe('a session that is never read', () => {
   test('buffers at most a quarter of its window over all streams', async () => {
@@ -150,12 +149,12 @@ describe('a session that is never read', () => {
       for (let number = 1; number <= 3; number++) await scene.openUnidirectional(number, 100, end);
       expect(scene.maxUnidirectional).toBe(3);
       const taken = await scene.core.acceptUnidirectional();
-      await turn();
+      await turns();
       // What was aborted is gone once it is taken; what ended well is there to be read.
       if (name === 'end') {
         expect(scene.maxUnidirectional).toBe(3);
         await taken?.read();
-        await turn();
+        await turns();
       }
       expect(scene.maxUnidirectional).toBe(4);
       await scene.openUnidirectional(4, 100, end);
@@ -179,7 +178,7 @@ describe('a session that is never read', () => {
     for (let number = 1; number <= 20; number++) {
       await scene.openUnidirectional(number, 100, endFrame());
       (await scene.core.acceptUnidirectional())?.cancel(3);
-      await turn();
+      await turns();
     }
     expect(scene.maxUnidirectional).toBe(22);
   });
@@ -196,12 +195,12 @@ describe('streams whose reader has stalled', () => {
       const stream = await scene.open(number, scene.firstBytes);
       const accepted = await scene.core.acceptBidirectional();
       await accepted?.receiving.read();
-      await turn();
+      await turns();
       const credit = scene.creditOf(number);
       expect(credit - scene.firstBytes).toBeLessThanOrEqual(streamWindowBytes);
       expect(credit).toBeGreaterThan(scene.firstBytes);
       await stream.write(data(credit - scene.firstBytes), false);
-      await turn();
+      await turns();
       held += Math.max(0, credit - 2 * scene.firstBytes);
       expect(held).toBeLessThanOrEqual(sharedBytes);
     }
@@ -211,7 +210,7 @@ describe('streams whose reader has stalled', () => {
     let sent = scene.firstBytes;
     for (let read = 0; read < 300_000;) {
       read += (await accepted?.receiving.read())?.length ?? 0;
-      await turn();
+      await turns();
       const credit = scene.creditOf(41);
       if (credit > sent) await stream.write(data(credit - sent), false);
       sent = Math.max(sent, credit);
@@ -229,7 +228,7 @@ describe('a stream whose opening was aborted', () => {
     vi.spyOn(scene.core.native, 'openBidirectional').mockImplementation(() => room.promise.then(open));
     const controller = new AbortController();
     const opening = scene.core.openBidirectional(controller.signal);
-    await turn();
+    await turns();
     const reason = new Error('changed my mind');
     controller.abort(reason);
     await expect(opening).rejects.toBe(reason);
@@ -237,7 +236,7 @@ describe('a stream whose opening was aborted', () => {
     const stream = await scene.peer.acceptBidirectional();
     expect(await stream?.read()).toEqual(concatBytes(encodeVarint(1), abortFrame(0)));
     expect(await stream?.read()).toBeUndefined();
-    await turn();
+    await turns();
     expect(scene.said).toContainEqual({ type: 'stop', id: 5, code: 0 });
   });
 });

@@ -1,10 +1,11 @@
 // Clients of ALPN h3 that write garbage, over real QUIC: a listener of pages goes on serving the others.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { connect, listen } from '../src/index.js';
 import type { NativeSession } from '../src/native/native-session.js';
 import { selectBackend } from '../src/native/select-backend.js';
 import { makeCluster } from './certificates.js';
+import { BEYOND_ANY_TEST_MS } from './patient-limits.js';
+import { connect, listen } from './patient-sessions.js';
 
 const CONTROL_WITH_SETTINGS = Uint8Array.of(0, 4, 2, 0x33, 1);
 
@@ -49,9 +50,9 @@ async function attack(port: number, ca: string, [control, request, datagram]: re
       port,
       serverName: 'node.flotilla',
       ca,
-      idleTimeoutMs: 5_000,
+      idleTimeoutMs: BEYOND_ANY_TEST_MS,
       maxStreams: { bidirectional: 16, unidirectional: 16 },
-      signal: AbortSignal.timeout(30_000),
+      signal: new AbortController().signal,
     });
     const unidirectional = await native.openUnidirectional();
     await unidirectional.write(CONTROL_WITH_SETTINGS, false);

@@ -4,6 +4,7 @@ import { concatBytes } from '../src/http3/varint.js';
 import type { NativeBackend, NativeSession, NativeStream } from '../src/native/native-session.js';
 import { selectBackend } from '../src/native/select-backend.js';
 import type { TestCluster } from './certificates.js';
+import { BEYOND_ANY_TEST_MS } from './patient-limits.js';
 
 /** Of the listeners in these tests. */
 export const ALPN = 'hostile/1';
@@ -19,9 +20,9 @@ export async function rawClient(cluster: TestCluster, port: number, backend?: Na
     ca: cluster.authority.cert,
     cert: cluster.client.cert,
     key: cluster.client.key,
-    idleTimeoutMs: 20_000,
+    idleTimeoutMs: BEYOND_ANY_TEST_MS,
     maxStreams: { bidirectional: 100, unidirectional: 100 },
-    signal: AbortSignal.timeout(5_000),
+    signal: new AbortController().signal,
   });
 }
 

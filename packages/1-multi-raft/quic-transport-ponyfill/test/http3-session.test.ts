@@ -1,7 +1,14 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { turns } from '../../../5-basics/runtime/test/real-io.js';
 import { connectHttp3, serveHttp3 } from '../src/http3/index.js';
 import { openSession, ORIGIN, readAll, text, utf8 } from './http3-peers.js';
 import { MemorySession } from './memory-native.js';
+import { stopTheClock } from './stopped-clock.js';
+
+/** A close waits until the newest stream of its session is this old, in ms. */
+const YOUNG_STREAM_MS = 250;
+
+stopTheClock();
 
 describe('streams and datagrams of a session (draft-ietf-webtrans-http3, section 4)', () => {
   test.each(['client', 'server'] as const)('bidirectional, opened by the %s', async (opener) => {
@@ -37,9 +44,7 @@ describe('streams and datagrams of a session (draft-ietf-webtrans-http3, section
     const opened = [];
     for (let count = 0; count < 4_100; count++) opened.push(await client.openUnidirectional());
     // The listener sorts them in turns of its own.
-    await new Promise((resolve) => {
-      setTimeout(resolve, 0);
-    });
+    await turns();
     await expect(opened[4_099]!.write(utf8('too many'), false)).rejects.toMatchObject({ code: 'StreamStopped' });
     await opened[4_095]!.write(utf8('the last that fits'), false);
     for (let count = 0; count < 4_096; count++) await server.session.acceptUnidirectional();
@@ -97,6 +102,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
     const stream = await near.openBidirectional();
     const taken = await far.acceptBidirectional();
     near.close(0xffff_ffff, 'enough ✓');
+    await vi.advanceTimersByTimeAsync(YOUNG_STREAM_MS);
     expect(await far.closed).toStrictEqual({ by: 'peer', code: 0xffff_ffff, reason: 'enough ✓' });
     expect(await near.closed).toMatchObject({ by: 'local', code: 0xffff_ffff });
     await expect(taken!.read()).rejects.toMatchObject({ code: 'SessionClosed' });
@@ -114,6 +120,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
     await raw.write(Uint8Array.of(0x40, 0x41, 0), false);
     await server.session.acceptBidirectional();
     server.session.close(1, '');
+    await vi.advanceTimersByTimeAsync(YOUNG_STREAM_MS);
     await Promise.all([client.closed, server.session.closed]);
     expect(raw.told).toStrictEqual({ reset: 0x170d7b68, stop: 0x170d7b68 });
   });
@@ -131,6 +138,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
     await client.draining;
     expect(await (await client.openBidirectional()).write(utf8('still there'), true)).toBeUndefined();
     client.close(0, '');
+    await vi.advanceTimersByTimeAsync(1_000);
     await http3.closed;
     expect(await http3.accept()).toBeUndefined();
   });
@@ -146,6 +154,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
   test('a connection without a session is closed', async () => {
     const { client, server } = MemorySession.pair();
     const http3 = serveHttp3(server, { limits: { requestTimeoutMs: 10 } });
+    await vi.advanceTimersByTimeAsync(1_000);
     await http3.closed;
     expect(await client.closed).toMatchObject({ by: 'peer' });
   });
@@ -228,8 +237,10 @@ describe('a client', () => {
   test('a server that never answers causes a timeout', async () => {
     const { client } = MemorySession.pair();
     const limits = { requestTimeoutMs: 10 };
-    await expect(connectHttp3(client, { authority: 'n', path: '/', framed: false, limits })).rejects.toMatchObject({
-      code: 'ConnectFailed',
-    });
+    const connecting = connectHttp3(client, { authority: 'n', path: '/', framed: false, limits });
+    await Promise.all([
+      expect(connecting).rejects.toMatchObject({ code: 'ConnectFailed' }),
+      vi.advanceTimersByTimeAsync(10),
+    ]);
   });
 });

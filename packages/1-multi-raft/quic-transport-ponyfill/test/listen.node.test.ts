@@ -1,9 +1,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type ListenOptions, listen } from '../src/index.js';
+import type { ListenOptions } from '../src/index.js';
 import { CONTROL_STREAM, GOAWAY, SETTINGS } from '../src/http3/frame.js';
 import { StreamReader } from '../src/http3/stream-reader.js';
 import { selectBackend } from '../src/native/select-backend.js';
 import { makeCluster, type TestCluster } from './certificates.js';
+import { BEYOND_ANY_TEST_MS } from './patient-limits.js';
+import { listen } from './patient-sessions.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -58,9 +60,9 @@ test('a draining listener sends GOAWAY on HTTP/3 connections (RFC 9114 5.2)', as
     port: listener.address.port,
     serverName: 'node.flotilla',
     ca: cluster.authority.cert,
-    idleTimeoutMs: 5_000,
+    idleTimeoutMs: BEYOND_ANY_TEST_MS,
     maxStreams: { bidirectional: 16, unidirectional: 16 },
-    signal: AbortSignal.timeout(30_000),
+    signal: new AbortController().signal,
   });
   const control = await native.acceptUnidirectional();
   const reader = new StreamReader(control!);

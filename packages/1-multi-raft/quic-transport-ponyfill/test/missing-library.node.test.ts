@@ -30,7 +30,7 @@ test('if the library has no binary for the platform, the error says how to get i
   );
   const shared = { alpn: ['x'], idleTimeoutMs: 1_000, maxStreams: { bidirectional: 1, unidirectional: 1 } };
   const local = { hostname: '127.0.0.1', port: 1 };
-  const dialled = backend.connect({ ...shared, ...local, serverName: 'x', signal: AbortSignal.timeout(1_000) });
+  const dialled = backend.connect({ ...shared, ...local, serverName: 'x', signal: new AbortController().signal });
   await expect(dialled).rejects.toMatchObject({ code: 'NativeLibraryMissing' });
   const bound = backend.listen({ ...shared, ...local, cert: '', key: '', clientAuth: 'none', maxSessions: 1 });
   await expect(bound).rejects.toMatchObject({ code: 'NativeLibraryMissing' });

@@ -4,8 +4,9 @@ import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { startUdpProxy } from '@flotilla/udp-proxy';
 import { beforeAll, expect, test } from 'vitest';
-import { connect, listen, type QuicListener, type QuicSession } from '../src/index.js';
+import type { QuicListener, QuicSession } from '../src/index.js';
 import { makeCluster, type TestCluster } from './certificates.js';
+import { connect, listen } from './patient-sessions.js';
 
 /** The UDP payload that fits a tunnel of 1,280 bytes over IPv6. */
 const TUNNEL_BYTES = 1_232;

@@ -2,11 +2,13 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ControlFrameReader, encodeControlFrame, VERSION } from '../src/framing/control-frames.js';
 import { type ProofContext, readIdentity, signProof } from '../src/framing/proof.js';
-import { connect, listen, type QuicListener } from '../src/index.js';
+import type { QuicListener } from '../src/index.js';
 import { libraryBackend } from '../src/native/node.js';
 import type { NativeListener, NativeSession } from '../src/native/native-session.js';
 import { makeCertificate, makeCluster, type TestCertificate, type TestCluster } from './certificates.js';
 import { ALPN, rawClient } from './hostile-peer.js';
+import { BEYOND_ANY_TEST_MS } from './patient-limits.js';
+import { connect, listen } from './patient-sessions.js';
 
 let cluster: TestCluster;
 let other: TestCertificate;
@@ -46,7 +48,7 @@ async function impostor(answer: (context: ProofContext) => Answer | Promise<Answ
     key: other.key,
     ca: cluster.authority.cert,
     clientAuth: 'require',
-    idleTimeoutMs: 10_000,
+    idleTimeoutMs: BEYOND_ANY_TEST_MS,
     maxStreams: { bidirectional: 10, unidirectional: 10 },
     maxSessions: 10,
   });

@@ -1,8 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
+import { turns } from '../../../5-basics/runtime/test/real-io.js';
 import { LIBRARY_EVENT, type LibraryEvent } from '../src/native/library-session.js';
 import { type Library, libraryBackend } from '../src/native/node.js';
 import type { NativeSession } from '../src/native/native-session.js';
+import { stopTheClock } from './stopped-clock.js';
 
 /** How an attempt goes: TLS alert 45 ends it, before or after the handshake is said to be done here. */
 type Course = 'refused before' | 'refused after';
@@ -16,10 +18,10 @@ class Client extends EventEmitter {
   constructor(course: Course) {
     super();
     this.#ready.promise.catch(() => undefined);
-    setTimeout(() => {
+    void turns().then(() => {
       if (course === 'refused after') this._dispatchEvents([event('handshakeComplete')]);
       this._dispatchEvents([{ ...event('sessionClose'), meta: { errorCode: 0x100 + 45, errorReason: '' } }]);
-    }, 1);
+    });
   }
 
   _dispatchEvents(events: readonly LibraryEvent[]): void {
@@ -70,6 +72,8 @@ async function dial(
     .catch((error: unknown) => error);
   return { outcome, attempts };
 }
+
+stopTheClock();
 
 const OWN = { cert: 'a certificate', key: 'its key' };
 

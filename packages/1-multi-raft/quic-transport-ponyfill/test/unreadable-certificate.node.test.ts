@@ -1,7 +1,7 @@
 import { QuicServerSession } from '@currentspace/http3';
 import { expect, test, vi } from 'vitest';
-import { connect, listen } from '../src/index.js';
 import { makeCluster } from './certificates.js';
+import { connect, listen } from './patient-sessions.js';
 
 test('a client certificate that TLS accepts but the platform cannot parse is refused without a crash', async () => {
   const { authority, server, client } = await makeCluster();

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { turns } from '../../../../5-basics/runtime/test/real-io.js';
 import { type ControlFrame, ControlFrameReader } from '../framing/control-frames.js';
 import type { NativeStream } from '../native/native-session.js';
 import { ControlChannel } from './control-channel.js';
@@ -33,18 +34,13 @@ class HeldStream implements NativeStream {
   }
 }
 
-const turn = (): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, 0);
-  });
-
 test('control frames for a peer that does not read are merged, so the queue stays bounded', async () => {
   const stream = new HeldStream();
   const control = new ControlChannel(stream, true, (error) => {
     throw error;
   });
   control.send({ type: 'drain' });
-  await turn();
+  await turns();
   // The peer opens streams one after the other; each is read from, cancelled, and over.
   for (let id = 4; id < 40_000; id += 4) {
     control.send({ type: 'credit', id, limit: id });
@@ -54,10 +50,10 @@ test('control frames for a peer that does not read are merged, so the queue stay
     control.send({ type: 'max-streams', direction: 'bidirectional', total: id });
   }
   control.send({ type: 'stop', id: 40_000, code: 8 });
-  await turn();
+  await turns();
   expect(stream.written).toHaveLength(1);
   stream.peerReads();
-  await turn();
+  await turns();
   expect(stream.peerReads()).toEqual([
     { type: 'ping', token: 39_996 },
     { type: 'max-streams', direction: 'bidirectional', total: 39_996 },

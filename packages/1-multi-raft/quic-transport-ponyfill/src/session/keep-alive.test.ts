@@ -49,8 +49,7 @@ test('after a pause of this process, the peer is pinged again before it times ou
   await vi.advanceTimersByTimeAsync(700);
   // The clock goes on and no timer runs: a stopped machine, a hidden page.
   vi.setSystemTime(Date.now() + 60_000);
-  const clock = performance.now();
-  const stopped = vi.spyOn(performance, 'now').mockImplementation(() => clock + 60_000);
+  const stopped = vi.spyOn(performance, 'now').mockReturnValue(700 + 60_000);
   await vi.advanceTimersByTimeAsync(760);
   expect(seen.idle).toBe(0);
   expect(seen.pings).toBeGreaterThanOrEqual(1);

@@ -1,13 +1,15 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { quicTransport } from '@flotilla/transport-quic/browser';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
+import { BEYOND_ANY_TEST_MS } from '../../quic-transport-ponyfill/test/patient-limits.js';
 import { quicAddress } from '../src/address.js';
 import { connectSession } from '../src/dial.js';
 import { checkedOptions } from '../src/options.js';
 import { quicTransport as nodeTransport } from '../src/quic-transport.js';
 import { makeCluster } from './certificates.js';
+import { patientOptions } from './patient-options.js';
 
 test('the browser bundle imports neither Node modules nor the native library', async () => {
   const result = await build({
@@ -28,10 +30,8 @@ test('the browser bundle imports neither Node modules nor the native library', a
 
 test('the browser entry point only dials wt:, cannot listen and accepts no certificates', async () => {
   const tls = { ca: 'a', cert: 'c', key: 'k' };
-  expect(() => quicTransport({ runtime: systemRuntime, tls })).toThrow(
-    expect.objectContaining({ code: 'InvalidConfig' }),
-  );
-  await using transport = quicTransport({ runtime: systemRuntime });
+  expect(() => quicTransport(patientOptions({ tls }))).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
+  await using transport = quicTransport(patientOptions());
   const handshake = new TestHandshake('page');
   expect(transport.schemes).toEqual(['wt:']);
   const refusals = [
@@ -42,21 +42,22 @@ test('the browser entry point only dials wt:, cannot listen and accepts no certi
 });
 
 test('waiting for certificate hashes counts towards the dial timeout', async () => {
+  const runtime = manualRuntime();
   await using transport = quicTransport({
-    runtime: systemRuntime,
+    runtime,
     limits: { handshakeTimeoutMs: 50 },
     serverCertificateHashes: () => new Promise(() => {}),
   });
-  await expect(transport.dial('wt://127.0.0.1:1', { handshake: new TestHandshake('page') })).rejects.toMatchObject({
-    code: 'Timeout',
-  });
+  const dial = transport.dial('wt://127.0.0.1:1', { handshake: new TestHandshake('page') });
+  await Promise.all([expect(dial).rejects.toMatchObject({ code: 'Timeout' }), runtime.advance(50)]);
 });
 
 test('certificate hashes must be SHA-256', async () => {
-  await using transport = quicTransport({
-    runtime: systemRuntime,
-    serverCertificateHashes: async () => [new Uint8Array(20)],
-  });
+  await using transport = quicTransport(
+    patientOptions({
+      serverCertificateHashes: async () => [new Uint8Array(20)],
+    }),
+  );
   await expect(transport.dial('wt://127.0.0.1:1', { handshake: new TestHandshake('page') })).rejects.toMatchObject({
     code: 'InvalidConfig',
     details: { key: 'serverCertificateHashes' },
@@ -68,7 +69,7 @@ test.each([
   ['is said to be none where the platform would show it', () => undefined, undefined],
 ])('the certificate of a dialled listener %s', async (_, identity, tlsUnseen) => {
   const { tls } = await makeCluster();
-  await using listening = nodeTransport({ runtime: systemRuntime, tls });
+  await using listening = nodeTransport(patientOptions({ tls }));
   const { address } = await listening.listen('wt://127.0.0.1:0', {
     handshake: new TestHandshake('listener'),
     accept: () => {},
@@ -76,13 +77,13 @@ test.each([
   const socket = await connectSession(
     quicAddress(address),
     {
-      checked: checkedOptions({ runtime: systemRuntime }),
+      checked: checkedOptions(patientOptions()),
       tls: { ca: String(tls.ca), serverName: 'node.flotilla' },
       identity,
       probePort: undefined,
-      timeoutMs: 5_000,
+      timeoutMs: BEYOND_ANY_TEST_MS,
     },
-    AbortSignal.timeout(10_000),
+    new AbortController().signal,
   );
   expect(socket.remote.tls).toBeUndefined();
   expect(socket.remote.tlsUnseen).toBe(tlsUnseen);
@@ -93,11 +94,11 @@ test('a dial with an aborted signal opens no connection', async () => {
   const reached = connectSession(
     quicAddress('wt://127.0.0.1:1'),
     {
-      checked: checkedOptions({ runtime: systemRuntime }),
+      checked: checkedOptions(patientOptions()),
       tls: undefined,
       identity: undefined,
       probePort: undefined,
-      timeoutMs: 5_000,
+      timeoutMs: BEYOND_ANY_TEST_MS,
     },
     AbortSignal.abort(new Error('no longer wanted')),
   );

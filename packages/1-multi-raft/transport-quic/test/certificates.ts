@@ -6,7 +6,7 @@ export { makeCertificate, type TestCertificate } from '../../transport-ws/test/c
 /** An authority, and what a node has of it. */
 export interface TestCluster {
   readonly authority: TestCertificate;
-  readonly tls: QuicTls;
+  readonly tls: QuicTls & { readonly ca: string };
 }
 
 /** A node's certificate as `flotilla cert` makes it: the name that all nodes have. */

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { systemRuntime } from '@flotilla/runtime/system';
+import type { Runtime } from '@flotilla/runtime';
 import type {
   Connection,
   Handshake,
@@ -21,11 +21,16 @@ interface FakeListener extends Listener {
   readonly accepting: AcceptOptions;
 }
 
-/** Listeners by address, shared by the transports of one test. */
+/** The clock and the listeners by address, shared by the transports of one test. */
 export class FakeNetwork {
   readonly listeners = new Map<string, FakeListener>();
   readonly pairs: FakePair[] = [];
+  readonly runtime: Runtime;
   nextPort = 1;
+
+  constructor(runtime: Runtime) {
+    this.runtime = runtime;
+  }
 }
 
 /** The socket of transport-quic over sessions in memory: what the real transport is, without QUIC. */
@@ -44,7 +49,7 @@ export class FakeTransport implements Transport {
     this.#network = network;
     this.#limits = transportLimits(limits);
     this.#options = {
-      runtime: systemRuntime,
+      runtime: network.runtime,
       limits: this.#limits,
       keepAlive,
       metrics: this.metrics,
@@ -97,7 +102,7 @@ export class FakeTransport implements Transport {
 
   #socket(pair: FakePair, side: 'dialled' | 'accepted', address: string): SessionSocket {
     const remote: RemoteIdentity = { address, tls: undefined, loopback: true };
-    return new SessionSocket(pair[side], { side, remote, runtime: systemRuntime, metrics: this.metrics });
+    return new SessionSocket(pair[side], { side, remote, runtime: this.#network.runtime, metrics: this.metrics });
   }
 
   async dial(text: string, options: DialOptions): Promise<Connection> {

@@ -1,12 +1,13 @@
 import { createSocket, type Socket } from 'node:dgram';
-import { until } from '@flotilla/fleet';
 import { connect } from '@flotilla/quic-transport-ponyfill';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection, TransportEvent } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { type QuicTls, type QuicTransport, type QuicTransportOptions, quicTransport } from '@flotilla/transport-quic';
 import { describe, expect, test } from 'vitest';
+import { manualRuntime, until } from '../../../5-basics/runtime/test/real-io.js';
+import { BEYOND_ANY_TEST_MS } from '../../quic-transport-ponyfill/test/patient-limits.js';
 import { makeCluster } from './certificates.js';
+import { patientOptions } from './patient-options.js';
 import { rawPeer } from './raw-peers.js';
 
 const cluster = makeCluster();
@@ -23,13 +24,14 @@ class Scene implements AsyncDisposable {
 
   constructor(tls: QuicTls, options: Partial<QuicTransportOptions> = {}) {
     this.tls = tls;
-    this.victim = quicTransport({
-      runtime: systemRuntime,
-      tls,
-      observe: (event) => void this.events.push(event),
-      ...options,
-    });
-    this.#honest = quicTransport({ runtime: systemRuntime, tls });
+    this.victim = quicTransport(
+      patientOptions({
+        tls,
+        observe: (event) => void this.events.push(event),
+        ...options,
+      }),
+    );
+    this.#honest = quicTransport(patientOptions({ tls }));
   }
 
   static async start(options: Partial<QuicTransportOptions> = {}): Promise<Scene> {
@@ -111,16 +113,20 @@ describe('invalid UDP packets', () => {
 
 describe('silent peers', () => {
   test('are disconnected at the deadline and reported', async () => {
-    await using scene = await Scene.start({ limits: { handshakeTimeoutMs: 300 } });
+    const runtime = manualRuntime();
+    await using scene = await Scene.start({ runtime, keepAlive: { intervalMs: 2 * BEYOND_ANY_TEST_MS, missedMax: 1 } });
+    const timers = runtime.pendingTimers();
     const peer = await rawPeer(scene.address, scene.tls);
+    await until(() => runtime.pendingTimers() > timers);
+    await runtime.advance(BEYOND_ANY_TEST_MS);
     await peer.closed;
-    await until('the handshake has failed', () => scene.victim.metrics.handshakesFailed === 1);
+    await until(() => scene.victim.metrics.handshakesFailed === 1);
     expect(scene.events.map((event) => event.type)).toEqual(['handshake-failed']);
     await scene.servesOthers();
   });
 
   test('cannot block new connections, since the oldest is evicted', async () => {
-    await using scene = await Scene.start({ limits: { connectionsMax: 256, handshakeTimeoutMs: 60_000 } });
+    await using scene = await Scene.start({ limits: { connectionsMax: 256 } });
     const peers = [];
     for (let i = 0; i < 70; i++) peers.push(await rawPeer(scene.address, scene.tls));
     await Promise.all(peers.slice(0, 4).map((peer) => peer.closed));
@@ -133,7 +139,7 @@ describe('silent peers', () => {
 
 test('a port that is taken is AddressInUse, one that cannot be bound InvalidConfig', async () => {
   await using scene = await Scene.start();
-  await using other = quicTransport({ runtime: systemRuntime, tls: scene.tls });
+  await using other = quicTransport(patientOptions({ tls: scene.tls }));
   const options = { handshake: new TestHandshake('x'), accept: (): void => {} };
   await expect(other.listen(scene.address, options)).rejects.toMatchObject({ code: 'AddressInUse' });
   await expect(other.listen('quic://192.0.2.1:0', options)).rejects.toMatchObject({ code: 'InvalidConfig' });

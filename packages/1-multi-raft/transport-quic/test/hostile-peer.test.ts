@@ -1,5 +1,4 @@
 import { ByteWriter } from '@flotilla/bytes';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import {
@@ -11,6 +10,7 @@ import {
 } from '@flotilla/transport/internal/multiplex';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { manualRuntime, turns } from '../../../5-basics/runtime/test/real-io.js';
 import { joinMessages, StreamKind } from '../src/channel-format.js';
 import { FakeNetwork, FakeTransport } from './fake-transport.js';
 import { rawSession, type RawSession } from './raw-session.js';
@@ -49,6 +49,7 @@ const empty = new Uint8Array(0);
 
 /** A victim with an honest connection that must not notice anything. */
 class Scene implements AsyncDisposable {
+  readonly runtime = manualRuntime();
   readonly victim: FakeTransport;
   readonly #honest: FakeTransport;
   readonly ends: CloseReason[] = [];
@@ -56,7 +57,7 @@ class Scene implements AsyncDisposable {
   #address = '';
 
   constructor() {
-    const network = new FakeNetwork();
+    const network = new FakeNetwork(this.runtime);
     this.victim = new FakeTransport(network, { handshakeTimeoutMs: 300 });
     this.#honest = new FakeTransport(network);
   }
@@ -147,6 +148,8 @@ describe('before the handshake is over', () => {
     half.control.write(length(10).subarray(0, 2));
     const many = scene.fresh();
     for (let i = 0; i < 200; i++) void many.open(StreamKind.BYTES);
+    await turns(20);
+    await scene.runtime.advance(300);
     await Promise.all([silent.closed, half.closed, many.closed]);
     await scene.servesOthers();
     expect(scene.victim.metrics.handshakesFailed).toBe(3);
@@ -260,7 +263,7 @@ describe('after the handshake', () => {
     await using scene = await new Scene().start();
     const { peer } = await scene.open();
     peer.control.write(joinMessages(empty, [], 1_000));
-    await systemRuntimeTurns(5);
+    await turns(5);
     expect(scene.victim.metrics.connectionsOpen).toBe(2);
     peer.close();
     await peer.closed;
@@ -268,7 +271,3 @@ describe('after the handshake', () => {
     expect(scene.ends.map((end) => end.by)).toEqual(['remote']);
   });
 });
-
-async function systemRuntimeTurns(count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
-}

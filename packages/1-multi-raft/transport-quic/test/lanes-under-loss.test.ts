@@ -1,9 +1,8 @@
-import { until } from '@flotilla/fleet';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { CloseReason, Connection, IncomingStream } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import type { KeepAlive } from '@flotilla/transport/multiplex';
 import { describe, expect, test } from 'vitest';
+import { type ManualRuntime, manualRuntime, turns, until } from '../../../5-basics/runtime/test/real-io.js';
 import type { FakePair, FakeStream } from './fake-sessions.js';
 import { FakeNetwork, FakeTransport } from './fake-transport.js';
 
@@ -36,10 +35,12 @@ interface Scene extends AsyncDisposable {
   readonly accepted: Side;
   readonly pair: FakePair;
   readonly transport: FakeTransport;
+  readonly runtime: ManualRuntime;
 }
 
 async function scene(keepAlive?: KeepAlive): Promise<Scene> {
-  const network = new FakeNetwork();
+  const runtime = manualRuntime();
+  const network = new FakeNetwork(runtime);
   const transport = new FakeTransport(network, {}, keepAlive);
   const sides: Side[] = [];
   const { address } = await transport.listen('fake://127.0.0.1:0', {
@@ -47,20 +48,16 @@ async function scene(keepAlive?: KeepAlive): Promise<Scene> {
     accept: (connection) => void sides.push(attached(connection)),
   });
   const dialled = attached(await transport.dial(address, { handshake: new TestHandshake('dialler') }));
-  await until('both sides are connected', () => sides.length === 1 && stream(network.pairs[0], 2) !== undefined);
+  await until(() => sides.length === 1 && stream(network.pairs[0], 2) !== undefined);
   const [accepted] = sides;
   const [pair] = network.pairs;
   if (accepted === undefined || pair === undefined) throw new Error('no connection');
-  return { dialled, accepted, pair, transport, [Symbol.asyncDispose]: () => transport.close() };
+  return { dialled, accepted, pair, transport, runtime, [Symbol.asyncDispose]: () => transport.close() };
 }
 
 /** Streams in the order of their opening: 0 control, 1 frames, 2 requests, 3 and on byte streams. */
 function stream(pair: FakePair | undefined, index: number): FakeStream | undefined {
   return pair?.streams[index];
-}
-
-async function turns(count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
 }
 
 async function bytesIn(incoming: IncomingStream): Promise<number> {
@@ -74,7 +71,7 @@ describe('a stream whose packets are lost', () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     const outgoing = await dialled.connection.openStream(Uint8Array.of(1));
-    await until('the stream arrives', () => accepted.streams.length === 1);
+    await until(() => accepted.streams.length === 1);
     stream(pair, 3)?.hold();
     const written = (async (): Promise<Uint8Array> => {
       for (let i = 0; i < 32; i++) await outgoing.write(new Uint8Array(MIB / 4));
@@ -87,11 +84,11 @@ describe('a stream whose packets are lost', () => {
       await dialled.connection.request(Uint8Array.of(i));
       await accepted.connection.request(Uint8Array.of(i));
     }
-    await until('the frames arrive', () => accepted.frames.length === 100);
+    await until(() => accepted.frames.length === 100);
     const second = await dialled.connection.openStream(Uint8Array.of(2));
     await second.write(new Uint8Array(MIB));
     const answered = second.finish();
-    await until('the streams arrive', () => accepted.streams.length === 2);
+    await until(() => accepted.streams.length === 2);
     expect(await bytesIn(accepted.streams[1] as IncomingStream)).toBe(MIB);
     accepted.streams[1]?.answer(Uint8Array.of(2));
     expect(await answered).toEqual(Uint8Array.of(2));
@@ -110,12 +107,12 @@ describe('a stream whose packets are lost', () => {
     for (let i = 0; i < 10; i++) await dialled.connection.request(Uint8Array.of(i));
     const outgoing = await accepted.connection.openStream(new Uint8Array(0));
     const answered = outgoing.finish();
-    await until('the stream arrives', () => dialled.streams.length === 1);
+    await until(() => dialled.streams.length === 1);
     dialled.streams[0]?.answer(Uint8Array.of(7));
     expect(await answered).toEqual(Uint8Array.of(7));
     expect(accepted.frames).toEqual([]);
     stream(pair, 1)?.release();
-    await until('the frames arrive', () => accepted.frames.length === 10);
+    await until(() => accepted.frames.length === 10);
     expect(accepted.frames).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
@@ -125,7 +122,7 @@ describe('a stream whose packets are lost', () => {
     stream(pair, 2)?.hold();
     const reply = dialled.connection.request(Uint8Array.of(9));
     dialled.connection.sendFrame(Uint8Array.of(1));
-    await until('the frame arrives', () => accepted.frames.length === 1);
+    await until(() => accepted.frames.length === 1);
     stream(pair, 2)?.release();
     expect(await reply).toEqual(Uint8Array.of(9));
   });
@@ -135,7 +132,7 @@ describe('a stream whose packets are lost', () => {
     const { dialled, accepted, pair } = on;
     const answers: Promise<Uint8Array>[] = [];
     const first = await Promise.all(Array.from({ length: 64 }, () => dialled.connection.openStream(new Uint8Array(0))));
-    await until('the streams arrive', () => accepted.streams.length === 64);
+    await until(() => accepted.streams.length === 64);
     for (const incoming of accepted.streams) incoming.answer(Uint8Array.of(1));
     await turns(20);
     // The answers are there; the ends of the senders are lost, and their slots are free on the sending side alone.
@@ -147,7 +144,7 @@ describe('a stream whose packets are lost', () => {
     await turns(20);
     expect(accepted.streams).toHaveLength(64);
     for (let i = 3; i < 67; i++) stream(pair, i)?.release();
-    await until('the streams arrive', () => accepted.streams.length === 65);
+    await until(() => accepted.streams.length === 65);
     accepted.streams[64]?.answer(Uint8Array.of(5));
     expect(await answered).toEqual(Uint8Array.of(5));
   });
@@ -180,7 +177,7 @@ describe('closing', () => {
     for (const index of [0, 1, 2, 3]) {
       await using on = await scene();
       await on.dialled.connection.openStream(new Uint8Array(0));
-      await until('the stream arrives', () => on.accepted.streams.length === 1);
+      await until(() => on.accepted.streams.length === 1);
       stream(on.pair, index)?.reset();
       expect((await on.dialled.ended).by).toBe('broken');
       expect((await on.accepted.ended).by).toBe('broken');
@@ -193,10 +190,20 @@ describe('closing', () => {
 });
 
 describe('keep-alive', () => {
+  /** Lets so many intervals of 20 ms pass. All that is sent in one interval arrives before the next. */
+  async function pass({ runtime }: Scene, intervals: number): Promise<void> {
+    for (let interval = 0; interval < intervals; interval++) {
+      await turns(10);
+      await runtime.advance(20);
+    }
+  }
+
   test('is answered by datagrams, so that nothing is sent on streams', async () => {
     await using on = await scene({ intervalMs: 20, missedMax: 3 });
+    await turns(20);
     const before = on.transport.metrics.messagesSent;
-    await until('datagrams flow', () => on.pair.datagrams > 20);
+    await pass(on, 30);
+    expect(on.pair.datagrams).toBeGreaterThan(20);
     expect(on.transport.metrics.messagesSent).toBe(before);
     expect(on.transport.metrics.connectionsBroken).toBe(0);
   });
@@ -204,8 +211,10 @@ describe('keep-alive', () => {
   test('falls back to the control stream where datagrams are lost', async () => {
     await using on = await scene({ intervalMs: 20, missedMax: 3 });
     on.pair.loseDatagrams();
+    await turns(20);
     const before = on.transport.metrics.messagesSent;
-    await until('more messages are sent', () => on.transport.metrics.messagesSent > before + 4);
+    await pass(on, 30);
+    expect(on.transport.metrics.messagesSent).toBeGreaterThan(before + 4);
     expect(on.transport.metrics.connectionsBroken).toBe(0);
   });
 
@@ -213,6 +222,7 @@ describe('keep-alive', () => {
     await using on = await scene({ intervalMs: 20, missedMax: 2 });
     on.pair.loseDatagrams();
     for (const each of on.pair.streams) each.hold();
+    await pass(on, 4);
     const end = await on.dialled.ended;
     expect(end.by).toBe('broken');
     expect(end.error).toMatchObject({ code: 'Timeout', details: { operation: 'keep-alive' } });

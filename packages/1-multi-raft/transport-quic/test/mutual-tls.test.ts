@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
 import { connect } from '@flotilla/quic-transport-ponyfill';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection, TransportEvent } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { type QuicTls, type QuicTransport, quicTransport } from '@flotilla/transport-quic';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { PATIENT } from '../../quic-transport-ponyfill/test/patient-limits.js';
 import { ALPN } from '../src/address.js';
 import { makeCertificate, type TestCertificate } from './certificates.js';
+import { patientOptions } from './patient-options.js';
 
 const HOUR_MS = 3_600_000;
 const NAME = 'node.flotilla';
@@ -32,11 +33,12 @@ interface Side extends AsyncDisposable {
 
 function side(tls?: QuicTls): Side {
   const events: TransportEvent[] = [];
-  const transport = quicTransport({
-    runtime: systemRuntime,
-    ...(tls === undefined ? {} : { tls }),
-    observe: (event) => events.push(event),
-  });
+  const transport = quicTransport(
+    patientOptions({
+      ...(tls === undefined ? {} : { tls }),
+      observe: (event) => events.push(event),
+    }),
+  );
   return { transport, events, [Symbol.asyncDispose]: () => transport.close() };
 }
 
@@ -188,7 +190,7 @@ describe('mutual TLS on QUIC', () => {
     await using good = side(tlsOf(node));
     await using friend = side(tlsOf(node));
     const { address, accepted } = await listen(good);
-    const bare = connect(address, { alpn: ALPN, tls: { ca: authority.cert, serverName: NAME } });
+    const bare = connect(address, { ...PATIENT, alpn: ALPN, tls: { ca: authority.cert, serverName: NAME } });
     await expect(bare.ready).rejects.toMatchObject({
       code: expect.stringMatching(/^(ClientCertificateRequired|ClientCertificateRefused|PeerUnproven)$/),
     });

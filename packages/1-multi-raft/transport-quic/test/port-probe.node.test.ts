@@ -1,9 +1,10 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, test } from 'vitest';
+import { manualRuntime, turns, until } from '../../../5-basics/runtime/test/real-io.js';
 import { portProbe } from '../src/port-probe.js';
 import { silentPort } from './raw-peers.js';
 
-const probe = portProbe(systemRuntime);
+const runtime = manualRuntime();
+const probe = portProbe(runtime);
 
 test('a closed port is reported at once, and an open one never', async () => {
   const open = await silentPort();
@@ -29,7 +30,9 @@ test('a port that closes during the probe is reported, and an aborted probe send
   const ends = new AbortController();
   const gone = new Promise<void>((resolve) => probe(hostname, Number(number), ends.signal, resolve));
   probe(hostname, Number(number), AbortSignal.abort(), () => expect.fail('asked after all'));
+  await until(() => runtime.pendingTimers() > 0);
   await port.close();
+  await runtime.advance(300);
   await gone;
   ends.abort();
 });
@@ -42,6 +45,6 @@ test.each(['255.255.255.255', 'fe80::1'])('the probe of %s, which has no route, 
   const ends = new AbortController();
   probe(address, 1, ends.signal, () => expect.fail('found out'));
   // The system refuses in the next tick; what is thrown there would end the process, and fails this test.
-  await new Promise((resolve) => setImmediate(resolve));
+  await turns();
   ends.abort();
 });

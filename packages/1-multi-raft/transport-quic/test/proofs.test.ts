@@ -1,5 +1,4 @@
 import { listen } from '@flotilla/quic-transport-ponyfill';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { ConnectionSet } from '@flotilla/transport/multiplex';
@@ -8,13 +7,13 @@ import { expect, test } from 'vitest';
 import { ALPN } from '../src/address.js';
 import { checkedOptions, sessionLimits } from '../src/options.js';
 import { SessionSocket } from '../src/session-socket.js';
-import { makeCertificate } from './certificates.js';
+import { makeCluster } from './certificates.js';
+import { patientOptions } from './patient-options.js';
+
+const { tls } = await makeCluster();
 
 test('a quic: dialler answers no challenge, since an intermediary could relay the answer', async () => {
-  const authority = await makeCertificate({ commonName: 'authority', authority: true });
-  const { cert, key } = await makeCertificate({ commonName: 'n', dnsNames: ['node.flotilla'], issuer: authority });
-  const tls = { ca: authority.cert, cert, key };
-  const checked = checkedOptions({ runtime: systemRuntime });
+  const checked = checkedOptions(patientOptions());
   await using inTheWay = await listen({
     ...sessionLimits(checked),
     mode: 'quic',
@@ -31,7 +30,6 @@ test('a quic: dialler answers no challenge, since an intermediary could relay th
       const { runtime, metrics } = checked;
       connections.accept(new SessionSocket(session, { side: 'accepted', remote, runtime, metrics }), {
         handshake: new TestHandshake('listener'),
-        timeoutMs: 5_000,
         proofs: {
           verify: (proof) => {
             proofs.push(proof);
@@ -42,7 +40,7 @@ test('a quic: dialler answers no challenge, since an intermediary could relay th
       });
     }
   })();
-  await using dialler = quicTransport({ runtime: systemRuntime, tls });
+  await using dialler = quicTransport(patientOptions({ tls }));
   await expect(
     dialler.dial(`quic://127.0.0.1:${inTheWay.address.port}`, { handshake: new TestHandshake('dialler') }),
   ).rejects.toMatchObject({
@@ -55,10 +53,7 @@ test('a quic: dialler answers no challenge, since an intermediary could relay th
 });
 
 test('a wt: listener takes an anonymous dialler, which may send little until it is admitted', async () => {
-  const authority = await makeCertificate({ commonName: 'authority', authority: true });
-  const { cert, key } = await makeCertificate({ commonName: 'n', dnsNames: ['node.flotilla'], issuer: authority });
-  const tls = { ca: authority.cert, cert, key };
-  await using transport = quicTransport({ tls, proofs: { verify: () => expect.unreachable() } });
+  await using transport = quicTransport(patientOptions({ tls, proofs: { verify: () => expect.unreachable() } }));
   const accepted: Connection[] = [];
   const { address } = await transport.listen('wt://127.0.0.1:0', {
     handshake: new TestHandshake('listener'),

@@ -1,5 +1,6 @@
 import { createSocket } from 'node:dgram';
 import { connect } from '@flotilla/quic-transport-ponyfill';
+import { PATIENT } from '../../quic-transport-ponyfill/test/patient-limits.js';
 import { ALPN, quicAddress, sessionUrl } from '../src/address.js';
 import type { QuicTls } from '../src/options.js';
 import { type RawSession, rawSession } from './raw-session.js';
@@ -31,7 +32,7 @@ export async function rawPeer(address: string, tls: QuicTls): Promise<RawSession
   const to = quicAddress(address);
   const authorities = typeof ca === 'string' ? ca : ca.join('\n');
   const session = connect(sessionUrl(to), {
-    connectTimeoutMs: 10_000,
+    ...PATIENT,
     ...(to.mode === 'quic' ? { alpn: ALPN } : {}),
     tls: { ca: authorities, serverName, ...(to.mode === 'quic' ? { cert, key } : {}) },
   });

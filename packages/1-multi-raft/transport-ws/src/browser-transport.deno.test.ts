@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { expect, onTestFinished, test } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { webSocketTransport } from './browser.js';
 
 test("on Deno, a dial that a proxy refuses names the proxy's status, and no browser", async () => {
@@ -11,7 +11,7 @@ test("on Deno, a dial that a proxy refuses names the proxy's status, and no brow
   );
   onTestFinished(() => void proxy.close());
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  await using transport = webSocketTransport({ runtime: systemRuntime });
+  await using transport = webSocketTransport({ runtime: manualRuntime() });
   const address = `ws://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   await expect(transport.dial(address, { handshake: new TestHandshake('client') })).rejects.toMatchObject({
     code: 'Unreachable',

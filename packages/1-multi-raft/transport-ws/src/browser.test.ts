@@ -1,6 +1,6 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { afterEach, expect, test, vi } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { webSocketTransport } from './browser.js';
 
 afterEach(() => {
@@ -17,7 +17,7 @@ test('a URL that the browser refuses to open is InvalidConfig', async () => {
       }
     },
   );
-  await using transport = webSocketTransport({ runtime: systemRuntime });
+  await using transport = webSocketTransport({ runtime: manualRuntime() });
   await expect(transport.dial('ws://localhost:1', { handshake: new TestHandshake('page') })).rejects.toMatchObject({
     code: 'InvalidConfig',
     message: expect.stringContaining('does not let this page dial ws://localhost:1'),
@@ -27,7 +27,7 @@ test('a URL that the browser refuses to open is InvalidConfig', async () => {
 
 test('a runtime without WebSocket is InvalidConfig', async () => {
   vi.stubGlobal('WebSocket', undefined);
-  await using transport = webSocketTransport({ runtime: systemRuntime });
+  await using transport = webSocketTransport({ runtime: manualRuntime() });
   await expect(transport.dial('ws://localhost:1', { handshake: new TestHandshake('page') })).rejects.toMatchObject({
     code: 'InvalidConfig',
     message: expect.stringContaining('this runtime has no WebSocket'),

@@ -4,14 +4,13 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers';
 import { connect as connectTls } from 'node:tls';
-import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { ProofVerifier } from '@flotilla/transport';
 import { certificateProof } from '@flotilla/transport/proof';
 import { decodeProof } from '@flotilla/transport/internal/proof';
 import { certificateIdentity, type WebSocketTls } from '@flotilla/transport-ws';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { makeCertificate, type TestCertificate } from './certificates.js';
 import { rawPeer } from './raw-peers.js';
 import { codeOf, dial, dialAnonymously, type Held, listen, observed } from './sides.js';
@@ -220,8 +219,8 @@ describe('an anonymous dialler', () => {
   });
 
   test('has little time and few bytes until it is admitted', async () => {
-    const world = new VirtualWorld();
-    await using server = observed({ challenging: [pages], runtime: { ...systemRuntime, setTimer: timersOf(world) } });
+    const runtime = manualRuntime();
+    await using server = observed({ challenging: [pages], runtime });
     const { address, accepted } = await listen(server.transport, pages);
     await using side = observed();
     const admitted = await dialAnonymously(side.transport, address);
@@ -230,14 +229,13 @@ describe('an anonymous dialler', () => {
     expect(await ask(await dialAnonymously(side.transport, address), 17_000)).toBe('ConnectionClosed');
     const silent = await dialAnonymously(side.transport, address);
     await ask(silent);
-    await world.advance(5_000);
+    await runtime.advance(5_000);
     expect((await silent.ended).by).toBe('broken');
     expect(await ask(admitted, 1_000_000)).toBe('none');
   });
 
   test('gives way to newer ones, so that a crowd of them cannot fill the listener', async () => {
-    const runtime = { ...systemRuntime, setTimer: timersOf(new VirtualWorld()) };
-    await using server = observed({ challenging: [pages], limits: { connectionsMax: 70 }, runtime });
+    await using server = observed({ challenging: [pages], limits: { connectionsMax: 70 } });
     const { address } = await listen(server.transport, pages);
     await using side = observed();
     const first = await dialAnonymously(side.transport, address);
@@ -245,8 +243,3 @@ describe('an anonymous dialler', () => {
     expect((await first.ended).by).toBe('broken');
   });
 });
-
-function timersOf(world: VirtualWorld): Runtime['setTimer'] {
-  const runtime = world.createRuntime();
-  return (ms, callback) => runtime.setTimer(ms, callback);
-}

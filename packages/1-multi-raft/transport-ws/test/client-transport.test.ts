@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { webSocketClientTransport } from '../src/browser.js';
 import { codeOf, dial, type Held, listen, observed } from './sides.js';
 
@@ -8,7 +9,7 @@ test.each(['request', 'openStream'] as const)(
   'a client transport sends requests, and closes the connection if its peer calls %s',
   async (call) => {
     await using server = observed();
-    await using client = webSocketClientTransport();
+    await using client = webSocketClientTransport({ runtime: manualRuntime() });
     const { address, accepted } = await listen(server.transport, 'ws://127.0.0.1:0');
     const { connection, ended } = await dial(client, address);
     expect(await connection.request(BODY)).toEqual(BODY);

@@ -4,6 +4,7 @@ import { transportConformance, type TransportUnderTest } from '@flotilla/transpo
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, test } from 'vitest';
+import { patientLimits, suiteRuntime } from '../../transport/test/real-time-conformance.js';
 import { makeCertificate } from './certificates.js';
 import { rawPeer, silentListener, unreachableAddress } from './raw-peers.js';
 
@@ -12,7 +13,7 @@ async function underTest(dialler: Transport, listener: Transport, address: strin
   return {
     dialler,
     listener,
-    runtime: systemRuntime,
+    runtime: suiteRuntime,
     address,
     unreachable: await unreachableAddress(),
     silent: silent.address,
@@ -28,8 +29,8 @@ describe('WebSocket on loopback', () => {
     {
       create: (limits) =>
         underTest(
-          webSocketTransport({ runtime: systemRuntime, limits }),
-          webSocketTransport({ runtime: systemRuntime, limits }),
+          webSocketTransport({ runtime: systemRuntime, limits: patientLimits(limits) }),
+          webSocketTransport({ runtime: systemRuntime, limits: patientLimits(limits) }),
           'ws://127.0.0.1:0',
         ),
       supports: { ports: true },
@@ -43,8 +44,8 @@ describe('dialling with the standard WebSocket class', () => {
     {
       create: (limits) =>
         underTest(
-          browserTransport({ runtime: systemRuntime, limits }),
-          webSocketTransport({ runtime: systemRuntime, limits }),
+          browserTransport({ runtime: systemRuntime, limits: patientLimits(limits) }),
+          webSocketTransport({ runtime: systemRuntime, limits: patientLimits(limits) }),
           'ws://127.0.0.1:0',
         ),
       supports: { ports: true },
@@ -60,7 +61,7 @@ describe('WebSocket over mutual TLS', () => {
   })();
   const secure = async (limits: Partial<TransportLimits>): Promise<TransportUnderTest> => {
     const tls = await certificates;
-    const options = { runtime: systemRuntime, limits, tls };
+    const options = { runtime: systemRuntime, limits: patientLimits(limits), tls };
     const under = await underTest(webSocketTransport(options), webSocketTransport(options), 'wss://127.0.0.1:0');
     return {
       ...under,

@@ -4,6 +4,7 @@ import { defaultTransportLimits } from '@flotilla/transport/internal';
 import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { webSocketClientTransport } from '../src/browser.js';
 import { helloIn, offeredProtocols, selectedProtocol } from '../src/early-hello.js';
 import { SUBPROTOCOL } from '../src/options.js';
@@ -12,7 +13,7 @@ import { listen, observed } from './sides.js';
 const BODY = Uint8Array.of(1, 2, 3);
 const DIALLERS = [
   ['ws', () => observed().transport],
-  ["the web's WebSocket", () => webSocketClientTransport()],
+  ["the web's WebSocket", () => webSocketClientTransport({ runtime: manualRuntime() })],
 ] as const;
 const ignore = (): void => undefined;
 const publicHandshake = (more: object = {}) =>

@@ -1,10 +1,9 @@
 import { connect, type Socket } from 'node:net';
-import { until } from '@flotilla/fleet';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece } from '@flotilla/transport/internal/multiplex';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
+import { manualRuntime, until } from '../../../5-basics/runtime/test/real-io.js';
 import { rawPeer, type RawWebSocket } from './raw-peers.js';
 import { codeOf, dial, type Held, listen, observed, type Observed, serves } from './sides.js';
 
@@ -107,9 +106,9 @@ describe('garbage closes only its own connection and is counted', () => {
         peer.socket.on('error', () => {});
         send(peer);
         await peer.closed;
-        await until('the frame is counted as malformed', () => victim.transport.metrics.malformed > before);
+        await until(() => victim.transport.metrics.malformed > before);
       }
-      await until('two events are emitted', () => victim.events.length >= 2);
+      await until(() => victim.events.length >= 2);
       expect(victim.events.map((event) => event.type)).toEqual(['handshake-failed', 'connection-broken']);
       expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     });
@@ -131,7 +130,7 @@ describe('garbage closes only its own connection and is counted', () => {
       const { socket, closed } = await upgraded(victim.address);
       socket.write(bytes);
       await closed;
-      await until('the frame is counted as malformed', () => victim.transport.metrics.malformed === 1);
+      await until(() => victim.transport.metrics.malformed === 1);
       expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     });
   }
@@ -162,7 +161,7 @@ describe('garbage closes only its own connection and is counted', () => {
       const closed = new Promise<void>((resolve) => socket.on('close', () => resolve()));
       socket.end(text);
       await closed;
-      await until('the handshakes have failed', () => victim.transport.metrics.handshakesFailed > before);
+      await until(() => victim.transport.metrics.handshakesFailed > before);
     }
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
@@ -181,7 +180,8 @@ describe('garbage closes only its own connection and is counted', () => {
 
 describe('a silent peer', () => {
   test('is disconnected at the deadline, at any stage of the handshake', async () => {
-    const victim = await scene({ limits: { handshakeTimeoutMs: 200 } });
+    const runtime = manualRuntime();
+    const victim = await scene({ runtime, keepAlive: 'off', limits: { handshakeTimeoutMs: 200 } });
     await using _ = victim;
     const { hostname, port } = new URL(victim.address);
     const closes = [undefined, 'GET / HTTP/1.1\r\nHost: x\r\n'].map((text) => {
@@ -192,13 +192,15 @@ describe('a silent peer', () => {
       return new Promise<void>((resolve) => socket.on('close', () => resolve()));
     });
     closes.push((await rawPeer(victim.address)).closed, (await upgraded(victim.address)).closed);
+    // The listener accepts in order, so it has set the deadlines of the first two sockets as well.
+    await runtime.advance(200);
     await Promise.all(closes);
     expect(victim.accepted).toHaveLength(1);
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
 
   test('cannot block new connections, since the oldest is evicted', async () => {
-    const victim = await scene({ limits: { connectionsMax: 256, handshakeTimeoutMs: 60_000 } });
+    const victim = await scene({ limits: { connectionsMax: 256 } });
     await using _ = victim;
     const { hostname, port } = new URL(victim.address);
     const sockets = Array.from({ length: 500 }, () => {
@@ -207,19 +209,24 @@ describe('a silent peer', () => {
       socket.resume();
       return socket;
     });
-    await until('the handshakes have failed', () => victim.transport.metrics.handshakesFailed >= 400);
+    await until(() => victim.transport.metrics.handshakesFailed >= 400);
     expect(await serves(victim.transport, victim.address)).toBe(true);
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     for (const socket of sockets) socket.destroy();
   });
 
   test('is pinged after the handshake and then disconnected, so half-open connections end', async () => {
-    const victim = await scene({ keepAlive: { intervalMs: 50, missedMax: 2 } });
+    const runtime = manualRuntime();
+    const victim = await scene({ runtime, keepAlive: { intervalMs: 50, missedMax: 2 } });
     await using _ = victim;
     const { socket } = await upgraded(victim.address);
     socket.write(webSocketFrame(0x82, hello()));
     socket.write(webSocketFrame(0x82, READY));
-    await until('both connections are accepted', () => victim.accepted.length === 2);
+    await until(() => victim.accepted.length === 2);
+    while (victim.transport.metrics.connectionsBroken === 0) {
+      await runtime.advance(50);
+      await victim.honest.connection.request(Uint8Array.of(1));
+    }
     const end = await victim.accepted[1]?.ended;
     expect(end?.by).toBe('broken');
     expect(end?.error).toMatchObject({ code: 'Timeout', details: { operation: 'keep-alive' } });
@@ -306,7 +313,7 @@ describe('requests that are not for Flotilla', () => {
     const bound = server.address();
     const port = typeof bound === 'object' && bound !== null ? bound.port : 0;
     await using side = observed();
-    const page = browserTransport({ runtime: systemRuntime });
+    const page = browserTransport({ runtime: manualRuntime() });
     for (const transport of [side.transport, page]) {
       const code = await codeOf(transport.dial(`ws://127.0.0.1:${port}`, { handshake: new TestHandshake('x') }));
       expect(code).toBe('Unreachable');

@@ -1,9 +1,9 @@
 import { networkInterfaces } from 'node:os';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import { rawPeer } from './raw-peers.js';
 import { codeOf, dial, listen, observed, serves } from './sides.js';
 
@@ -99,7 +99,7 @@ describe('plain WebSocket is for loopback only', () => {
 describe('plain WebSocket beyond loopback, with the explicit option', () => {
   test('needs the exact option value, not any truthy value', () => {
     for (const value of [true, 'yes', 1, 'I-know-this-is-insecure']) {
-      const make = (): unknown => webSocketTransport({ runtime: systemRuntime, plainOffLoopback: value as never });
+      const make = (): unknown => webSocketTransport({ runtime: manualRuntime(), plainOffLoopback: value as never });
       expect(make).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
     }
   });
@@ -125,7 +125,7 @@ describe('plain WebSocket beyond loopback, with the explicit option', () => {
 
 describe('in a page', () => {
   test('plain WebSocket is refused unless the literal host is loopback', async () => {
-    const transport = browserTransport({ runtime: systemRuntime });
+    const transport = browserTransport({ runtime: manualRuntime() });
     for (const host of ['192.0.2.1', 'example.com', '[2001:db8::1]', 'localhost.example']) {
       expect(await codeOf(dial(transport, `ws://${host}:1`)), host).toBe('InvalidConfig');
     }
@@ -133,11 +133,11 @@ describe('in a page', () => {
   });
 
   test('listening and certificates are refused', async () => {
-    const transport = browserTransport({ runtime: systemRuntime });
+    const transport = browserTransport({ runtime: manualRuntime() });
     expect(await codeOf(listen(transport, 'ws://127.0.0.1:0'))).toBe('InvalidConfig');
     const tls = { ca: '', cert: '', key: '' };
     expect(() => transport.reloadTls(tls)).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
-    expect(() => browserTransport({ runtime: systemRuntime, tls })).toThrow(
+    expect(() => browserTransport({ runtime: manualRuntime(), tls })).toThrow(
       expect.objectContaining({ code: 'InvalidConfig' }),
     );
     await transport.close();

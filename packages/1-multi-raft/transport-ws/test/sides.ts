@@ -1,8 +1,8 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { CloseReason, Connection, RemoteIdentity, Transport, TransportEvent } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import type { WebSocketTransport, WebSocketTransportOptions } from '@flotilla/transport-ws';
 import { type PageHttp, webSocketTransportWithHttp } from '@flotilla/transport-ws/internal';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 
 /** A transport that is closed with the test, and what it reported. */
 export interface Observed extends AsyncDisposable {
@@ -11,13 +11,13 @@ export interface Observed extends AsyncDisposable {
   readonly warnings: string[];
 }
 
-/** Makes a transport on the system's runtime. */
+/** Makes a transport whose clock stands still, so that none of its timeouts expires. */
 export function observed(options: Partial<WebSocketTransportOptions> = {}, http?: PageHttp): Observed {
   const events: TransportEvent[] = [];
   const warnings: string[] = [];
   const transport = webSocketTransportWithHttp(
     {
-      runtime: systemRuntime,
+      runtime: manualRuntime(),
       observe: (event) => void events.push(event),
       warn: (text) => void warnings.push(text),
       ...options,

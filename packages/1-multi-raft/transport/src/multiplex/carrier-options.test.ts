@@ -1,5 +1,5 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { describe, expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { multiplexOptions } from './carrier-options.js';
 
 const KEEP_ALIVE = { intervalMs: 5, missedMax: 3 };
@@ -7,14 +7,14 @@ const invalid = expect.objectContaining({ code: 'InvalidConfig' });
 
 describe('options of carriers', () => {
   test('have defaults, and can turn keep-alive off', () => {
-    const options = multiplexOptions({ runtime: systemRuntime }, KEEP_ALIVE);
+    const options = multiplexOptions({ runtime: manualRuntime() }, KEEP_ALIVE);
     expect(options).toMatchObject({
       keepAlive: KEEP_ALIVE,
       limits: { connectionsMax: 4_096 },
       metrics: { malformed: 0 },
     });
-    expect(multiplexOptions({ runtime: systemRuntime, keepAlive: 'off' }, KEEP_ALIVE).keepAlive).toBeUndefined();
-    expect(multiplexOptions({ runtime: systemRuntime }, KEEP_ALIVE).metrics).not.toBe(options.metrics);
+    expect(multiplexOptions({ runtime: manualRuntime(), keepAlive: 'off' }, KEEP_ALIVE).keepAlive).toBeUndefined();
+    expect(multiplexOptions({ runtime: manualRuntime() }, KEEP_ALIVE).metrics).not.toBe(options.metrics);
   });
 
   test('invalid keep-alive settings and limits are refused', () => {
@@ -23,9 +23,9 @@ describe('options of carriers', () => {
       { intervalMs: 5, missedMax: 0 },
       { intervalMs: Number.NaN, missedMax: 3 },
     ]) {
-      expect(() => multiplexOptions({ runtime: systemRuntime, keepAlive }, KEEP_ALIVE)).toThrow(invalid);
+      expect(() => multiplexOptions({ runtime: manualRuntime(), keepAlive }, KEEP_ALIVE)).toThrow(invalid);
     }
-    expect(() => multiplexOptions({ runtime: systemRuntime, limits: { connectionsMax: 0 } }, KEEP_ALIVE)).toThrow(
+    expect(() => multiplexOptions({ runtime: manualRuntime(), limits: { connectionsMax: 0 } }, KEEP_ALIVE)).toThrow(
       invalid,
     );
   });

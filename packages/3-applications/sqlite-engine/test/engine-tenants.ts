@@ -1,8 +1,9 @@
 import { callOf, settle } from '@flotilla/machine-format/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
+import type { Runtime } from '@flotilla/runtime';
 import { nodeDisk } from '@flotilla/storage-node/internal';
 import { type RunSpec, writePages } from '@flotilla/tenants/internal';
 import { expect } from 'vitest';
+import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import type { Database } from '../src/database-api.js';
 import { migrationOf } from '../src/migrations/migration-files.js';
 import { TenantEngine } from '../src/running/tenant-engine.js';
@@ -22,7 +23,7 @@ function runAll(db: Database, statements: string[]): unknown[] {
 const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)')];
 
 /** Applies each change, as a replica would. @param isShared Whether its tenants take turns on one connection */
-export function tenantsIn(folder: string, isShared: boolean, runtime = systemRuntime) {
+export function tenantsIn(folder: string, isShared: boolean, runtime: Runtime = manualRuntime()) {
   const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
   const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, runtime);
   const records = new Map<string, RunSpec['record']>();

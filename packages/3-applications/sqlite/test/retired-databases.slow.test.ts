@@ -4,7 +4,7 @@ import { replicateMachines } from '@flotilla/node/internal/server';
 import { clusterHealth } from '@flotilla/node/internal/health';
 import { expect, test } from 'vitest';
 import { defineDatabase } from '../src/index.js';
-import { NOTES } from './tenant-cluster.js';
+import { NOTES } from './notes-database.js';
 
 const PATIENT = { timeoutMs: 60_000 };
 

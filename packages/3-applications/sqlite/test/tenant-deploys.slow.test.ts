@@ -4,7 +4,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import type { Database } from '../src/index.js';
-import { NOTES, tenantCluster } from './tenant-cluster.js';
+import { NOTES } from './notes-database.js';
+import { tenantCluster } from './tenant-cluster.js';
 
 const PATIENT = { timeoutMs: 60_000 };
 const [FIRST] = NOTES.migrations as [string];

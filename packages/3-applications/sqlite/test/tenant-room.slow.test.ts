@@ -3,7 +3,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { freePort, smallDisk, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test, type TestContext } from 'vitest';
 import { type Database, replicateSqlite } from '../src/index.js';
-import { NOTES, tenantCluster } from './tenant-cluster.js';
+import { NOTES } from './notes-database.js';
+import { tenantCluster } from './tenant-cluster.js';
 
 async function mounted(context: TestContext) {
   const stack = new AsyncDisposableStack();

@@ -4,7 +4,8 @@ import { gzipSync } from 'node:zlib';
 import { until } from '@flotilla/fleet';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { replicateSqlite } from '../src/index.js';
-import { NOTES, tenantCluster } from './tenant-cluster.js';
+import { NOTES } from './notes-database.js';
+import { tenantCluster } from './tenant-cluster.js';
 
 const PATIENT = { timeoutMs: 100_000 };
 const refused = (code: string): object => ({ code, outcome: 'definite' });

@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { RunSpec } from '@flotilla/tenants/internal';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { tenantsIn } from '../../test/engine-tenants.js';
 import { SharedFile } from './shared-file.js';
 
@@ -156,7 +156,7 @@ test('one stale query does not leave a copy of its tenant open', async () => {
 test('a large tenant that stays open repeats the check of its opening', async () => {
   await using folder = await temporaryFolder();
   let nowMs = 0;
-  using tenants = tenantsIn(folder.path, true, { ...systemRuntime, now: () => nowMs });
+  using tenants = tenantsIn(folder.path, true, { ...manualRuntime(), now: () => nowMs });
   tenants.call('a', 'commands', [many(60, 9_000)]);
   writeFileSync(`${tenants.fileOf('a')}.sums`, '');
   expect(tenants.call('a', 'queries', ['SELECT 1 AS n'])).toEqual([[{ n: 1 }]]);

@@ -1,8 +1,8 @@
 import { temporaryFolder } from '@flotilla/fleet';
 import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { RECURSION_MS, type RunSpec } from '@flotilla/tenants/internal';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import type { Database } from '../database-api.js';
 import { migrationOf } from '../migrations/migration-files.js';
 import { TimeSlices } from './time-slices.js';
@@ -10,6 +10,8 @@ import { TenantEngine } from './tenant-engine.js';
 
 const ENDLESS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n';
 const read = (db: Database, sql: string) => db.prepare(sql).all();
+/** The clock of the time limits. */
+let nowMs = 0;
 let loopsBegun = 0;
 function loop(db: Database, sql: string) {
   loopsBegun++;
@@ -21,7 +23,7 @@ const FUNCTIONS = {
     /** Each of its statements is short. */
     repeat(db: Database, sql: string) {
       db.exec('INSERT INTO t VALUES (1)');
-      for (const until = performance.now() + 700; performance.now() < until;) db.exec(sql);
+      for (const until = nowMs + 700; nowMs < until;) db.exec(sql);
     },
     insert: (db: Database, text: string) => db.sql.exec('INSERT INTO t VALUES (?)', text).rowsWritten,
     bindUndefined: (db: Database, sql: string) =>
@@ -41,7 +43,7 @@ const FUNCTIONS = {
     read,
     loop,
     readOften(db: Database, sql: string) {
-      for (const until = performance.now() + 2 * RECURSION_MS.repeatedQuery; performance.now() < until;) read(db, sql);
+      for (const until = nowMs + 2 * RECURSION_MS.repeatedQuery; nowMs < until;) read(db, sql);
     },
     readEndlessly(db: Database, sql: string) {
       for (const _ of db.prepare(sql).iterate());
@@ -49,11 +51,16 @@ const FUNCTIONS = {
   },
 };
 
-/** Its tenants are all missing. */
-async function newEngine() {
+/** Its tenants are all missing. The time limits read the host's clock, which here moves only when it is read. */
+async function newEngine({ msPerReading = 0 } = {}) {
   const folder = await temporaryFolder();
+  vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += msPerReading));
   const migrations = [migrationOf('first', 'CREATE TABLE t (a); INSERT INTO t VALUES (random())')];
-  const engine = new TenantEngine({ migrations, scratch: `${folder.path}/`, pagesMax: 100 }, FUNCTIONS, systemRuntime);
+  const engine = new TenantEngine(
+    { migrations, scratch: `${folder.path}/`, pagesMax: 100 },
+    FUNCTIONS,
+    manualRuntime(),
+  );
   onTestFinished(() => (engine.release(''), folder[Symbol.asyncDispose]()));
   const orderOf = (kind: RunSpec['kind'], calls: [string, string][], more: Partial<RunSpec> = {}): RunSpec => ({
     kind,
@@ -141,7 +148,7 @@ test('after a write that found no space, the calls before it run again on a new 
 });
 
 test('endless recursion fails its call, also if the function catches the error', async () => {
-  const { engine, orderOf } = await newEngine();
+  const { engine, orderOf } = await newEngine({ msPerReading: 1 });
   for (const [kind, name] of [
     ['queries', 'read'],
     ['commands', 'ignoreError'],
@@ -153,7 +160,7 @@ test('endless recursion fails its call, also if the function catches the error',
 });
 
 test('the limit on recursion is for each statement, and not for their sum', async () => {
-  const { engine, orderOf } = await newEngine();
+  const { engine, orderOf } = await newEngine({ msPerReading: 1 });
   using run = engine.run(
     orderOf('commands', [['repeat', ENDLESS.replace('FROM n)', 'FROM n LIMIT 2000)')]], { recursionMs: 500 }),
   );
@@ -161,7 +168,7 @@ test('the limit on recursion is for each statement, and not for their sum', asyn
 });
 
 test('a query whose last run has not ended keeps its usual time for statements that are not recursive', async () => {
-  const { engine, orderOf } = await newEngine();
+  const { engine, orderOf } = await newEngine({ msPerReading: 1 });
   using run = engine.run(orderOf('queries', [['readOften', 'SELECT 1']], { recursionMs: RECURSION_MS.repeatedQuery }));
   expect(settle(run.outcomes[0]![0]!)).toBeUndefined();
 });
@@ -176,7 +183,7 @@ const ENDLESS_LOOPS = [
 test.each(ENDLESS_LOOPS)(
   'a loop ends at its time limit, or when it is interrupted: %s, %s',
   async (kind, name, sql) => {
-    const { engine, orderOf } = await newEngine();
+    const { engine, orderOf } = await newEngine({ msPerReading: 1 });
     let checksLeft = 50;
     for (const [recursionMs, isInterrupted] of [
       [20, () => false],
@@ -190,7 +197,7 @@ test.each(ENDLESS_LOOPS)(
 );
 
 test('a command that has met its time limit in a shared transaction does not get that time again', async () => {
-  const { engine, orderOf } = await newEngine();
+  const { engine, orderOf } = await newEngine({ msPerReading: 1 });
   const before = loopsBegun;
   using run = engine.run(
     orderOf('commands', [
@@ -204,7 +211,7 @@ test('a command that has met its time limit in a shared transaction does not get
 
 test('on the event loop, the fourth large change of one command waits, and other commands do not', async () => {
   const { engine, orderOf } = await newEngine();
-  const runner = new TimeSlices(systemRuntime);
+  const runner = new TimeSlices(manualRuntime());
   const begun: string[] = [];
   const start = (name: string, bytes: number) =>
     runner.run(name, () => {

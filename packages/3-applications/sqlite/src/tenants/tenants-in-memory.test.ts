@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest';
-import { NOTES } from '../../test/tenant-cluster.js';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { NOTES } from '../../test/notes-database.js';
 import { defineDatabase, sqliteInMemory } from '../index.js';
+
+// The time limits of calls read the host's clock.
+beforeEach(() => void vi.spyOn(performance, 'now').mockReturnValue(0));
 
 test('each key has a database of its own, with the rules of a member', async () => {
   await using tenants = await sqliteInMemory({ ...NOTES, tenantBytesMax: 65_536 });

@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { turns } from '../../../5-basics/runtime/test/real-io.js';
 import { BlockingWrites } from './blocking-writes.js';
 
 function onFastDisk(writes = new BlockingWrites()): BlockingWrites {
@@ -15,7 +15,7 @@ test('writes to an unmeasured disk and large writes use the thread pool', () => 
 test('at most one write per event-loop turn blocks', async () => {
   const writes = onFastDisk();
   expect([writes.admit(512), writes.admit(512)]).toEqual([true, false]);
-  await nextTurn();
+  await turns();
   expect(writes.admit(512)).toBe(true);
 });
 

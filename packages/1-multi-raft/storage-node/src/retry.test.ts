@@ -1,9 +1,10 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { retried } from './retry.js';
 
-/** Fails so many times with the code, then succeeds. */
+/** Fails so many times with the code, then succeeds. The clock moves only with the calls, by 500 ms each. */
 function failing(code: string, times: number) {
   const calls = { count: 0 };
+  vi.spyOn(performance, 'now').mockImplementation(() => 500 * calls.count);
   const work = async () => {
     calls.count++;
     if (calls.count <= times) throw Object.assign(new Error(code), { code });

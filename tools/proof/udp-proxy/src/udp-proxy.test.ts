@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { fateOf, seededRandom } from './conditions.js';
 import { type Conditions, startUdpProxy, type UdpProxyOptions } from './index.js';
 
@@ -126,10 +126,13 @@ describe('a proxy', () => {
 
   test('reorders packets by holding one back', async () => {
     await using world = await setUp({ toTarget: { reorderRate: 1, reorderByMs: 200 } });
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     world.client.send('late', world.proxy.address.port, world.proxy.address.hostname);
     while (world.proxy.counters('to-target').received === 0) await new Promise((resolve) => setImmediate(resolve));
     world.proxy.setConditions('to-target', {});
     expect(await world.ask('early')).toBe('re early');
+    vi.advanceTimersByTime(200);
     await once(world.client, 'message');
     expect(world.seen.map((one) => one.text)).toEqual(['early', 'late']);
   });

@@ -2,9 +2,9 @@ import { utf8Decode } from '@flotilla/bytes/internal';
 import { FlotillaError, shutdown } from '@flotilla/errors/internal';
 import { encodeErrorReply } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { basicRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { FlotillaAdmin } from './flotilla-admin.js';
 
@@ -32,7 +32,7 @@ async function sentBy(call: (admin: FlotillaAdmin) => Promise<unknown>): Promise
     sent.push(utf8Decode(bytes.subarray(1)));
     return encodeErrorReply(refusal);
   };
-  await expect(call(adminOf(request, basicRuntime))).rejects.toMatchObject({ details: refusal.details });
+  await expect(call(adminOf(request, manualRuntime()))).rejects.toMatchObject({ details: refusal.details });
   return sent;
 }
 

@@ -1,5 +1,5 @@
-import { basicRuntime as runtime } from '@flotilla/runtime/system';
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStore } from '../store/kv-store.js';
 import { HistoryErasure } from './history-erasure.js';
@@ -14,6 +14,7 @@ test('a round notes the time in the history although instances cannot be stored 
   };
   const calls = { dropOverwritten: () => Promise.reject(new Error(`attempt ${++counts.attempts}`)) };
   const groups = { calls, quota: new StorageQuota(), machine: () => ({ store }) };
+  const runtime = manualRuntime();
   const erasure = new HistoryErasure({ node, groups, runtime } as never, undefined, new AbortController().signal);
   const { signal } = new AbortController();
   await erasure.expire(1, signal);

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import type { ObjectStore } from '@flotilla/backups/internal';
 import type { BucketCredentials } from '@flotilla/protocol/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { Runtime } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { MOCK_KEYS, type MockBucket, mockBucket, refusal } from '../../test/mock-bucket.js';
 import { backupPlaceOf } from './backup-place.js';
 import { backupSettingsOf } from './backups-option.js';
@@ -30,13 +30,14 @@ async function bucketStore(
   onTestFinished(async () => bucket[Symbol.asyncDispose]());
   const limits = new Set<() => void>();
   let skippedMs = 0;
+  const host = manualRuntime();
   const runtime: Runtime = {
-    ...systemRuntime,
+    ...host,
     now: () => skippedMs,
     setTimer(ms, callback) {
       if (ms < 10_000) {
         skippedMs += ms;
-        return systemRuntime.setTimer(0, callback);
+        return host.setTimer(0, callback);
       }
       limits.add(callback);
       return { cancel: () => void limits.delete(callback) };
@@ -214,7 +215,7 @@ test.each<[string, MockBucket['faults'][number]]>([
   const { bucket } = await bucketStore();
   const address = parseBucketAddress(bucket.url);
   const otherForm = { bucketUrl: new URL(bucket.url).origin, prefix: ['bucket', 'shop'] };
-  const store = new BucketStore({ ...address, otherForm }, MOCK_KEYS, systemRuntime);
+  const store = new BucketStore({ ...address, otherForm }, MOCK_KEYS, manualRuntime());
   bucket.faults.push(fault);
   for (let times = 0; times < 2; times++) await store.list('', signal);
   const inHost = '/?list-type=2&delimiter=%2F&prefix=bucket%2Fshop%2F';

@@ -3,10 +3,10 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { type WebSocketTls, webSocketTransport } from '@flotilla/transport-ws';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { certificateFacts, readCertificates } from './certificate-facts.js';
 import { certificateHost } from './certificate-hosts.js';
 import {
@@ -36,8 +36,8 @@ const code = (argument: unknown): unknown => expect.objectContaining({ code: 'In
 
 /** Runs a TLS handshake with `serverName`. Resolves to the error's code, or `none`. */
 async function connects(listening: WebSocketTls, dialling: WebSocketTls): Promise<string> {
-  await using listener = webSocketTransport({ runtime: systemRuntime, tls: listening });
-  await using dialler = webSocketTransport({ runtime: systemRuntime, tls: dialling });
+  await using listener = webSocketTransport({ runtime: manualRuntime(), tls: listening });
+  await using dialler = webSocketTransport({ runtime: manualRuntime(), tls: dialling });
   const { address } = await listener.listen('wss://127.0.0.1:0', {
     handshake: new TestHandshake('a'),
     accept: (connection) =>

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { manualRuntime, until } from '../../../../5-basics/runtime/test/real-io.js';
 import { HttpDrain } from './http-drain.js';
 import { PublicHttp } from './public-http.js';
 
 const post = (path: string): string => `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n`;
-const PATIENTLY = { timeout: 60_000, interval: 5 };
 
 /** A server with a clock that the test sets, and a proxy that has used its connection once, at 0 ms. */
 async function serverAndProxy() {
   const clock = { nowMs: 0, onTurn: (): void => undefined, endPause: undefined as (() => void) | undefined };
+  const runtime = manualRuntime();
   const drain = new HttpDrain({
-    nextTurn: (callback: () => void) => systemRuntime.nextTurn(() => (clock.onTurn(), callback())),
+    nextTurn: (callback: () => void) => runtime.nextTurn(() => (clock.onTurn(), callback())),
     now: () => clock.nowMs,
     setTimer: (_: number, callback: () => void) => void (clock.endPause = callback),
   } as never);
@@ -46,7 +46,7 @@ async function serverAndProxy() {
   const closed = new Promise((resolve) => proxy.on('end', resolve).on('error', resolve));
   proxy.on('data', (chunk) => (seen.text += String(chunk))).write(post('/first'));
   const [socket] = await accepted;
-  await vi.waitUntil(() => seen.text.includes('</first>') && drain.running === 0, PATIENTLY);
+  await until(() => seen.text.includes('</first>') && drain.running === 0);
   Object.assign(seen, { arrived: 0, run: [], text: '' });
   clock.nowMs = 1;
 
@@ -55,12 +55,12 @@ async function serverAndProxy() {
   /** Begins the stop, and resolves when it pauses or has ended. */
   const stop = async (): Promise<void> => {
     drained = drain.drain(10_000).finally(() => (hasEnded = true));
-    await vi.waitUntil(() => hasEnded || clock.endPause !== undefined, PATIENTLY);
+    await until(() => hasEnded || clock.endPause !== undefined);
   };
   /** The paths that were answered before the connection closed. */
   const answers = async (): Promise<string[]> => {
     await closed;
-    await vi.waitUntil(() => drain.running === 0, PATIENTLY);
+    await until(() => drain.running === 0);
     clock.nowMs = 20_000;
     clock.endPause?.();
     expect(await drained).toBe(0);
@@ -71,16 +71,16 @@ async function serverAndProxy() {
     const { endPause } = clock;
     Object.assign(clock, { nowMs: clock.nowMs + ms, endPause: undefined });
     endPause?.();
-    await vi.waitUntil(() => hasEnded || clock.endPause !== undefined, PATIENTLY);
+    await until(() => hasEnded || clock.endPause !== undefined);
     return !hasEnded;
   };
   /** Resolves when the server has read the text. */
   const send = async (text: string): Promise<void> => {
     const bytes = socket.bytesRead + text.length;
     proxy.write(text);
-    await vi.waitUntil(() => socket.bytesRead === bytes, PATIENTLY);
+    await until(() => socket.bytesRead === bytes);
   };
-  const arrived = (count: number) => vi.waitUntil(() => seen.arrived === count, PATIENTLY);
+  const arrived = (count: number) => until(() => seen.arrived === count);
   return { clock, drain, proxy, socket, seen, endSlow: slow.resolve, stop, outlasts, send, answers, arrived };
 }
 
@@ -105,7 +105,7 @@ test('a busy process that stalls during its last look at the sockets looks again
   };
   clock.nowMs = 600;
   clock.endPause?.();
-  await vi.waitUntil(() => clock.nowMs > 3_500 || proxy.readableEnded || proxy.closed, PATIENTLY);
+  await until(() => clock.nowMs > 3_500 || proxy.readableEnded || proxy.closed);
   expect(await answers()).toEqual(['/second']);
 });
 
@@ -180,7 +180,7 @@ test('a body that is still on its way after the last answer is read, so that no 
   proxy.write(head);
   await once(proxy, 'end');
   proxy.write(body);
-  await vi.waitUntil(() => socket.destroyed || socket.bytesRead > body.length, PATIENTLY);
+  await until(() => socket.destroyed || socket.bytesRead > body.length);
   expect(socket.destroyed).toBe(false);
   expect(await answers()).toEqual(['/refused']);
 });
@@ -206,24 +206,24 @@ test('a connection whose stream a stop has ended still serves a request', async 
   await arrived(1);
   await stop();
   endSlow();
-  await vi.waitUntil(() => seen.text.endsWith('0\r\n\r\n'), PATIENTLY);
+  await until(() => seen.text.endsWith('0\r\n\r\n'));
   proxy.write(post('/second'));
   expect(await answers()).toEqual(['/stream', '/second']);
 });
 
 test.each(['its reader closes', 'five seconds have passed'])(
   'a connection that has sent 80 kB of files is read until %s, so that a late request does not reset it',
-  async (until) => {
+  async (end) => {
     const { clock, drain, proxy, socket, seen, stop, outlasts, send } = await serverAndProxy();
     proxy.write(post('/file') + post('/file'));
-    await vi.waitUntil(() => seen.run.length === 2 && drain.running === 0, PATIENTLY);
+    await until(() => seen.run.length === 2 && drain.running === 0);
     clock.nowMs = 600;
     await stop();
-    await vi.waitUntil(() => proxy.readableEnded, PATIENTLY);
+    await until(() => proxy.readableEnded);
     await send(post('/late'));
     expect([await outlasts(1_000), seen.run]).toEqual([true, ['/file', '/file']]);
-    if (until === 'its reader closes') await Promise.all([once(socket, 'close'), proxy.end()]);
-    expect(await outlasts(until === 'its reader closes' ? 1 : 3_500)).toBe(false);
+    if (end === 'its reader closes') await Promise.all([once(socket, 'close'), proxy.end()]);
+    expect(await outlasts(end === 'its reader closes' ? 1 : 3_500)).toBe(false);
   },
 );
 
@@ -232,7 +232,7 @@ test('a stop does not wait for the reader of small files that were sent far apar
   for (const [at, nowMs] of [1, 6_000].entries()) {
     clock.nowMs = nowMs;
     proxy.write(post('/file'));
-    await vi.waitUntil(() => seen.run.length > at && drain.running === 0, PATIENTLY);
+    await until(() => seen.run.length > at && drain.running === 0);
   }
   clock.nowMs++;
   await stop();

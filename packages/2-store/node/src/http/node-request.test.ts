@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
-import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { turns } from '../../../../5-basics/runtime/test/real-io.js';
 import { NodeRequest } from './node-request.js';
 
 test.each([
@@ -21,7 +21,7 @@ test('an unread body is discarded without a pause, although its answer still wai
   const incoming = new IncomingMessage(new Socket());
   const response = { req: incoming, writeHead: () => response, end: () => response };
   await new NodeRequest(incoming, response as never, '', false).send({ status: 413, headers: {}, body: undefined });
-  await setImmediate();
+  await turns();
   // With false, the socket would pause.
   expect(incoming.push(Buffer.alloc(1_000_000))).toBe(true);
 });

@@ -1,9 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
 import { processMemory } from '@flotilla/runtime/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import { expect, test } from 'vitest';
+import { manualRuntime, turns } from '../../../../5-basics/runtime/test/real-io.js';
 import { collectGarbage } from './garbage-collection.js';
 
 const MIB = 1_048_576;
@@ -19,10 +18,10 @@ test('a measurement right after a collection no longer counts dead buffers', () 
 });
 
 test('an open log does not keep what it has recovered in memory', async () => {
-  await using storage = await openStorage({ files: new MemoryFiles(), runtime: systemRuntime, segmentBytes: 4_096 });
+  await using storage = await openStorage({ files: new MemoryFiles(), runtime: manualRuntime(), segmentBytes: 4_096 });
   const log = await storage.log(0);
   const recovered = await log.recover().then((groups) => new WeakRef(groups));
-  await setImmediate();
+  await turns();
   collectGarbage();
   expect(recovered.deref()).toBeUndefined();
 });

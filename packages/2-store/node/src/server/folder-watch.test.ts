@@ -1,8 +1,8 @@
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { manualRuntime, until } from '../../../../5-basics/runtime/test/real-io.js';
 import { FolderWatch } from './folder-watch.js';
 
 let root: string;
@@ -31,12 +31,12 @@ test.each([
     return { cancel: () => undefined };
   };
   const error = vi.fn();
-  using watch = new FolderWatch(folder, { ...systemRuntime, setTimer }, { error });
-  await vi.waitUntil(() => looks.length === 1);
+  using watch = new FolderWatch(folder, { ...manualRuntime(), setTimer }, { error });
+  await until(() => looks.length === 1);
   expect(watch.check()).toMatchObject({ ok: true, warning: false });
   await happens();
   looks[0]?.();
-  await vi.waitUntil(() => watch.problem !== undefined);
+  await until(() => watch.problem !== undefined);
   expect(watch.check()).toMatchObject({ ok: true, warning: true, detail: expect.stringContaining('was removed') });
   expect(error).toHaveBeenCalledExactlyOnceWith('data_folder.gone', expect.objectContaining({ folder }));
   expect(looks).toHaveLength(1);

@@ -1,8 +1,8 @@
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { borrowedTransports } from './borrowed-transports.js';
 
 test('a name within the process is not looked up in DNS, which may be slow or know hosts of that name', async () => {
@@ -13,6 +13,7 @@ test('a name within the process is not looked up in DNS, which may be slow or kn
     lookup.mockRestore();
     syncBuiltinESMExports();
   });
+  const runtime = manualRuntime();
   const [transport] = borrowedTransports([new MemoryNetwork({ runtime }).transport('a', { runtime })]);
   for (const address of ['mem://a', 'port://a']) expect(await transport?.resolve?.(address)).toEqual([]);
   expect(lookup).not.toHaveBeenCalled();

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { turns } from '../../../../5-basics/runtime/test/real-io.js';
 import { TimerResumer } from './timer-resumer.js';
 
 test('a round begins only when the last one has ended, and a pause has passed', async () => {
@@ -14,7 +15,7 @@ test('a round begins only when the last one has ended, and a pause has passed', 
     proposerFor: () => ({ edit }),
   } as never);
   const editsAfter = async (ms: number): Promise<number> => {
-    await new Promise((resolve) => setTimeout(resolve));
+    await turns();
     nowMs += ms;
     resumer.check();
     return edit.mock.calls.length;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { turns } from '../../test/real-io.js';
 import { runtimeConformance } from '../conformance.js';
-import { systemRuntime } from '../system.js';
 import { delay } from '../waits.js';
 import type { VirtualRuntimeOptions } from './virtual-runtime.js';
 import { VirtualDeadline, VirtualWorld } from './virtual-world.js';
@@ -78,7 +78,7 @@ describe('order', () => {
     for (let at = 0; at < 300; at++) runtime.setTimer(at, () => (fired += 1));
     for (const count of [1, 10, 100, 200]) {
       await world.runUntil(() => fired === count);
-      for (let i = 0; i < 3; i++) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
+      await turns(3);
       expect([fired, world.now()]).toEqual([count, count - 1]);
     }
   });

@@ -1,5 +1,6 @@
 import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing/internal';
 import { expect, test, vi } from 'vitest';
+import { until } from '../../../../../5-basics/runtime/test/real-io.js';
 import { applyMetadata, targetsOf } from '../metadata/apply-metadata.js';
 import { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
@@ -74,7 +75,7 @@ test('a migration whose move is cancelled ends with an error, and does not begin
   });
   const watch = vi.spyOn(view, 'watch');
   const migration = moves.migrate(0, 2, {});
-  await vi.waitUntil(() => view.state.index === 2 && watch.mock.calls.length > 0);
+  await until(() => view.state.index === 2 && watch.mock.calls.length > 0);
   view.offer({ ...atRest, index: 3 });
   await expect(migration).rejects.toMatchObject({ code: 'Aborted' });
   expect(propose).toHaveBeenCalledOnce();

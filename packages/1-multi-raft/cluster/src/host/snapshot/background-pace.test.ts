@@ -1,7 +1,7 @@
 import { concat } from '@flotilla/bytes';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import { manualRuntime, turns } from '../../../../../5-basics/runtime/test/real-io.js';
 import { BackgroundPace, timeSlices } from './background-pace.js';
 
 /** The time that `jobs` need together for 100 steps each. */
@@ -11,7 +11,7 @@ async function elapsedMs({ stepMs = 1, jobs = 1, isServing = true }): Promise<nu
   let workedMs = 0;
   const now = () => runtime.now() + workedMs;
   const pace = new BackgroundPace({
-    ...systemRuntime,
+    ...manualRuntime(),
     now,
     setTimer: (ms, callback) => runtime.setTimer(ms, callback),
     nextTurn: (callback) => runtime.nextTurn(callback),
@@ -54,10 +54,10 @@ async function largestSlice(msPerKiB: number, how: 'blocks' | 'waits'): Promise<
     yield* [PIECE, PIECE];
   }
   const slices: Uint8Array[] = [];
-  for await (const slice of timeSlices(pieces(), new BackgroundPace({ ...systemRuntime, now: () => nowMs }))) {
+  for await (const slice of timeSlices(pieces(), new BackgroundPace({ ...manualRuntime(), now: () => nowMs }))) {
     slices.push(slice);
     nowMs += (msPerKiB * slice.length) / 1_024;
-    if (how === 'waits') await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
+    if (how === 'waits') await turns();
   }
   const whole = concat(slices);
   expect(whole.length).toBe(2 * PIECE.length);

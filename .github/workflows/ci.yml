@@ -40,7 +40,7 @@ jobs:
     runs-on: ubuntu-latest
     # Debian, because Ubuntu has its browsers only as snaps.
     container: &debian
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size 2g
     steps: &steps
       - uses: actions/checkout@v5

@@ -53,7 +53,7 @@ async function emitJavaScript() {
   await build({
     entry,
     format: ['esm'],
-    target: 'node22.12',
+    target: 'es2024', // Browsers run this code too, and some cannot parse `using`.
     platform: 'neutral',
     external: [/^node:/],
     noExternal: manifest.flotilla?.inline,

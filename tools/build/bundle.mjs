@@ -36,7 +36,7 @@ const engineByCondition = {
     })),
 };
 const shared = {
-  target: 'node22.12',
+  target: 'es2024', // Browsers run this code too, and some cannot parse `using`.
   splitting: true,
   // Some modules, such as node:sqlite, only exist with the prefix.
   removeNodeProtocol: false,

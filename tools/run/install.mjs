@@ -1,5 +1,5 @@
 // Installs the dependencies in package-lock.json if that has changed since the last installation.
-// Uses only node: modules, and runs on any Node from version 18.
+// Uses only node: modules, and runs on the Node of the system, which may be older than the one that it installs.
 import { createHash } from 'node:crypto';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -6,9 +6,9 @@ if (/^(1|2\.[0-7])\./.test(deno)) {
   console.error(`flotilla needs Deno 2.8 or newer; this is Deno ${deno}. Run "deno upgrade".`);
   globalThis.Deno.exit(1);
 }
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-if (major < 22 || (major === 22 && minor < 12)) {
-  process.stderr.write(`flotilla needs Node 22.12 or newer; this is Node ${process.versions.node}.\n`);
+// Deno claims a version of Node too: Deno 2.8 claims 24.
+if (deno === '' && Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(`flotilla needs Node 26 or newer; this is Node ${process.versions.node}.\n`);
   process.exit(1);
 }
 // A reload may come while the program loads. Without a listener it would end the server.

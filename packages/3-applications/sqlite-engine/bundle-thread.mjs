@@ -29,7 +29,7 @@ export async function threadSource() {
     format: 'iife',
     platform: 'neutral',
     mainFields: ['module', 'main'],
-    target: 'node22.12',
+    target: ['node26', 'deno2.8'],
     conditions: ['@flotilla/source'],
     plugins: [builtins, licences],
   });

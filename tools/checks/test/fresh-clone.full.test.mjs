@@ -12,7 +12,7 @@ beforeEach((context) => context.skip(!hasHistory, 'there is no git history to cl
 
 test('npm start runs a cluster that stores and returns a key', async () => {
   // The clone installs its own Node, so the user's may be too old for Flotilla.
-  const place = await freshClone('20.20.2');
+  const place = await freshClone('24.21.0');
   const cluster = await startCluster(readme.npmStart, place);
   await expectGreeting(readme.tryInClone, place);
   await cluster.stop();
@@ -22,7 +22,7 @@ test.for([
   ['a git URL', installPage.fromGit],
   ['a tarball', installPage.fromTarball],
 ])('an installation from %s runs a cluster that stores and returns a key', async ([, install]) => {
-  const clone = await freshClone('22.12.0');
+  const clone = await freshClone('26.0.0');
   await type(installPage.emptyProject + install, clone);
   const place = { ...clone, cwd: join(clone.cwd, '../my-app') };
   expect(await run('node', ['-e', "import('flotilla').then(({ serve }) => console.log(typeof serve))"], place)).toBe(

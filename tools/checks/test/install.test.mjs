@@ -35,7 +35,7 @@ let project;
 let env;
 
 beforeAll(() => {
-  env = environment(fetchNode(`${oldest}.0`));
+  env = environment(fetchNode(`${oldest}.0.0`));
   const cwd = standInForClone();
   const script = withTarball(readme.newProject, tarball);
   execFileSync('bash', ['-ec', script], { cwd, env, stdio: 'pipe' });
@@ -201,8 +201,8 @@ await cluster.stop();
 test.for([
   ['import', "import('flotilla')"],
   ['require', "require('flotilla')"],
-])('on Node 20, %s fails and names the version that is needed', async ([, code]) => {
-  const { code: exit, output } = await start(fetchNode('20.20.2'), ['-e', code], { cwd: project, env }).ended;
+])('on Node 24, %s fails and names the version that is needed', async ([, code]) => {
+  const { code: exit, output } = await start(fetchNode('24.21.0'), ['-e', code], { cwd: project, env }).ended;
   expect(output).toContain(`Node ${oldest}`);
   expect(exit).toBe(1);
 });

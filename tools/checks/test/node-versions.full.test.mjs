@@ -1,4 +1,4 @@
-// The Node versions that `engines` allows: the oldest one, and a recent release of each line.
+// The Node versions that `engines` allows: the oldest one, and the one that the repository installs.
 import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
@@ -9,7 +9,8 @@ import { emptyFolder, environment, projectWith } from '../src/user-computer.mjs'
 
 const flotilla = inject('flotilla');
 const server = inject('scoped').find(({ name }) => name === '@flotilla/server');
-const VERSIONS = [`${flotilla.manifest.engines.node.replace('>=', '')}.0`, '22.24.0', '24.24.0', '26.15.1'];
+const OLDEST = `${flotilla.manifest.engines.node.replace('>=', '')}.0.0`;
+const VERSIONS = [OLDEST, process.versions.node];
 
 describe.for([
   { ...flotilla, needs: [flotilla] },
@@ -39,17 +40,12 @@ describe.for([
   });
 });
 
-// Node runs TypeScript from 22.18, and has `using` from 24.
-describe('on Node 22.18', () => {
-  const cwd = saveExamples('examples-node-22');
+describe(`on Node ${OLDEST}`, () => {
+  const cwd = saveExamples('examples-oldest-node');
 
-  for (const { page, line, file, output } of examples.filter(
-    (one) => one.runs && !/^\s*(await )?using /m.test(one.code),
-  )) {
+  for (const { page, line, file, output } of examples.filter((one) => one.runs)) {
     test(`${page}:${line} runs`, async () => {
-      expect(await run(fetchNode('22.18.0'), [file], { cwd, env: environment() })).toEqual(
-        output ?? expect.any(String),
-      );
+      expect(await run(fetchNode(OLDEST), [file], { cwd, env: environment() })).toEqual(output ?? expect.any(String));
     });
   }
 });

@@ -4,14 +4,19 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { commandLine, freePorts, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { fetchNode } from '../src/fetch-tool.mjs';
+import { fetchDeno, fetchNode } from '../src/fetch-tool.mjs';
 
 const PATIENCE_MS = 60_000;
 const IDS = [1, 2, 3];
-/** Its SQLite writes a float with 15 digits, and leaves an empty text out of `concat_ws`. */
-const OLDER = '22.17.0';
+/** The SQLite of this Deno writes a float with 15 digits, and leaves an empty text out of `concat_ws`. */
+const OLDER = '2.8.0';
 
 const PROGRAM = join(import.meta.dirname, '../testdata/sqlite-member.mjs');
+
+function commandLineOf(runtime, program) {
+  if (runtime !== 'older') return commandLine(runtime, undefined, program);
+  return { ...commandLine('deno', undefined, program), command: fetchDeno(OLDER) };
+}
 
 async function newGroup() {
   const folder = await temporaryFolder();
@@ -22,8 +27,7 @@ async function newGroup() {
   const running = new Map();
   const start = async (id, runtime, env) => {
     await running.get(id)?.end('SIGKILL');
-    const { command, args } =
-      runtime === 'older' ? { command: fetchNode(OLDER), args: [PROGRAM] } : commandLine(runtime, undefined, PROGRAM);
+    const { command, args } = commandLineOf(runtime, PROGRAM);
     const words = [
       ...args,
       pathToFileURL(join(repository, 'dist/sqlite.js')).href,
@@ -45,7 +49,7 @@ async function newGroup() {
   return { running, start, run, expectOnAll };
 }
 
-test('an upgrade of Node changes no acknowledged value, and all members take commands in between', async () => {
+test('a move to a newer SQLite changes no acknowledged value, and all members take commands in between', async () => {
   const { running, start, run, expectOnAll } = await newGroup();
   await Promise.all(IDS.map((id) => start(id, 'older')));
   let texts = await run(1, 'INSERT INTO t VALUES (0.1 + 0.2)');
@@ -116,21 +120,25 @@ test('a statement whose calls of date() would fill the heap of Node is refused, 
   expect(await run(1, countDates(50_000))).toEqual(['50000']);
 });
 
-test.for(['older', 'current'])('a tenant binds numbered parameters by their place on the %s Node', (which) => {
-  const cases = [
-    ['SELECT ?2 || ?1', ['a', 'b'], 'ba'],
-    ['SELECT ?1 || ? || ?01', ['a', 'b'], 'aba'],
-    ['SELECT ? || ?1', ['a'], 'aa'],
-    ['SELECT :x || ?1 || ?3 || ? || :x', [{ x: 'x' }, 'a', 'b', 'c'], 'xxbcx'],
-    ["SELECT '?2' /* ?3 */ || ?1", [{ '?1': 'a' }], '?2a'],
-  ];
-  const program = `
-    const { sqliteInMemory } = await import(process.argv[1]);
+test.for(['the oldest Node', 'Node', 'the oldest Deno'])(
+  'a tenant binds numbered parameters by their place on %s',
+  (which) => {
+    const cases = [
+      ['SELECT ?2 || ?1', ['a', 'b'], 'ba'],
+      ['SELECT ?1 || ? || ?01', ['a', 'b'], 'aba'],
+      ['SELECT ? || ?1', ['a'], 'aa'],
+      ['SELECT :x || ?1 || ?3 || ? || :x', [{ x: 'x' }, 'a', 'b', 'c'], 'xxbcx'],
+      ["SELECT '?2' /* ?3 */ || ?1", [{ '?1': 'a' }], '?2a'],
+    ];
+    const program = `
+    const { sqliteInMemory } = await import('${pathToFileURL(join(repository, 'dist/sqlite.js')).href}');
     const first = (db, sql, values) => Object.values(db.prepare(sql).get(...values))[0];
     const tenants = await sqliteInMemory({ numGroups: 1, migrations: [], commands: { first } });
-    for (const [sql, values] of JSON.parse(process.argv[2])) console.log(await tenants.of('a').first(sql, values));`;
-  const words = [program, pathToFileURL(join(repository, 'dist/sqlite.js')).href, JSON.stringify(cases)];
-  const node = which === 'older' ? fetchNode(OLDER) : process.execPath;
-  const printed = execFileSync(node, ['--no-warnings', '--input-type=module', '-e', ...words], { encoding: 'utf8' });
-  expect(printed.trim().split('\n')).toEqual(cases.map((each) => each[2]));
-});
+    for (const [sql, values] of ${JSON.stringify(cases)}) console.log(await tenants.of('a').first(sql, values));`;
+    const node = which === 'the oldest Node' ? fetchNode('26.0.0') : process.execPath;
+    const [command, ...flags] =
+      which === 'the oldest Deno' ? [fetchDeno(OLDER), 'eval', '--no-lock'] : [node, '--input-type=module', '-e'];
+    const printed = execFileSync(command, [...flags, program], { encoding: 'utf8' });
+    expect(printed.trim().split('\n')).toEqual(cases.map((each) => each[2]));
+  },
+);

@@ -29,7 +29,7 @@ test.each(['index.js', 'client.js', 'testing.js', 'index.cjs', 'client.cjs', 'te
       delete Promise.withResolvers;
       await import('${built(file)}').catch((error) => console.log(error.message));
     `);
-    expect(output).toBe('flotilla needs Node 22.12 or newer; this is Node 20.0.0.\n');
+    expect(output).toBe('flotilla needs Node 26 or newer; this is Node 20.0.0.\n');
   },
 );
 

@@ -9,17 +9,18 @@ const host = (node: string, userAgent?: string): Host => ({
 test.each<[string, string | undefined]>([
   ['18.20.8', undefined],
   ['20.20.2', undefined],
-  ['22.11.0', 'Node.js/22'],
+  ['24.21.0', 'Node.js/24'],
+  ['25.9.0', 'Node.js/25'],
 ])('Node %s is refused with the version needed and the version found', (version, userAgent) => {
   expect(() => requireSupportedNode(host(version, userAgent))).toThrow(
-    `needs Node 22.12 or newer; this is Node ${version}`,
+    `needs Node 26 or newer; this is Node ${version}`,
   );
 });
 
 test.each<[string, Host]>([
-  ['Node 22.12', host('22.12.0', 'Node.js/22')],
-  ['Node 24', host('24.0.0', 'Node.js/24')],
-  ['Deno', host('20.11.1', 'Deno/2.1.0')],
+  ['Node 26', host('26.0.0', 'Node.js/26')],
+  ['Node 27', host('27.0.0', 'Node.js/27')],
+  ['Deno', host('24.2.0', 'Deno/2.8.0')],
   ['Bun', host('22.6.0', 'Bun/1.2.0')],
   ['workerd', host('20.0.0', 'Cloudflare-Workers')],
   ['a page with a polyfill of process', host('16.0.0', 'Mozilla/5.0')],

@@ -5,16 +5,15 @@ export interface Host {
 }
 
 /**
- * Refuses a Node that is too old. It lacks functions such as `Promise.withResolvers`, and the resulting errors would
- * look like network failures and be retried.
+ * Refuses a Node that is too old. The errors from the functions that it lacks could look like network failures, and
+ * would be retried.
  */
 export function requireSupportedNode({ process, navigator }: Host): void {
   // Deno, Bun, workerd and polyfills claim a Node version too, but have their own user agent. Node 20 has none.
   if (navigator?.userAgent?.startsWith('Node.js') === false) return;
   const version = process?.versions?.node;
   if (version === undefined) return;
-  const [major = NaN, minor = NaN] = version.split('.').map((part) => Number.parseInt(part, 10));
-  if (major < 22 || (major === 22 && minor < 12)) {
-    throw new Error(`flotilla needs Node 22.12 or newer; this is Node ${version}.`);
+  if (Number.parseInt(version, 10) < 26) {
+    throw new Error(`flotilla needs Node 26 or newer; this is Node ${version}.`);
   }
 }

@@ -31,7 +31,7 @@ export async function bundleSuite({ root, entry, outfile, bug }: BundleOptions):
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node22',
+    target: 'node26',
     conditions: ['@flotilla/source'],
     logLevel: 'silent',
     // For bundled CommonJS modules.

@@ -1,7 +1,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import v8 from 'node:v8';
 
-/** The size of each half of the young generation, as in Node 22. Node 24 lets each grow to 64 MiB. */
+/** The size of each half of the young generation, in bytes. Node would let each grow to 32 MiB. */
 const SEMI_SPACE_BYTES_MAX = 16 * 1_048_576;
 const USER_FLAG = /semi[-_]space|max[-_]heap[-_]size/;
 /** V8's default. */

@@ -6,15 +6,14 @@ export interface HeapFacts {
   readonly flags: string;
   /** The memory by which the host sized the heap; undefined if Deno hides it. */
   readonly hostBytes: number | undefined;
-  readonly isDeno: boolean;
 }
 
 const MIB = 1_048_576;
 /** The young generation has room for two semi-spaces and as much again as one for large objects. */
 const SEMI_SPACES = 3;
 /** The most that V8 chooses for a semi-space. */
-const SEMI_SPACE_BYTES_MAX = { node: 64 * MIB, deno: 32 * MIB } as const;
-/** V8 chooses a semi-space of 1/32 of the old generation, or on Deno of 1/128 of the memory. */
+const SEMI_SPACE_BYTES_MAX = 32 * MIB;
+/** V8 chooses a semi-space of 1/128 of the memory, or with `--max-heap-size` of 1/32 of the old generation. */
 const OLD_PER_SEMI_SPACE = 32;
 const MEMORY_PER_SEMI_SPACE = 128;
 /** No node runs with a smaller old generation, so an estimate below it is wrong. */
@@ -24,7 +23,7 @@ const OLD_BYTES_MIN = 40 * MIB;
  * The limit of the old generation, in bytes. V8 does not report it, although it ends the process when long-lived
  * objects exceed it. Where the flags do not tell, the estimate errs on the low side.
  */
-export function oldGenerationBytes({ limitBytes, flags, hostBytes, isDeno }: HeapFacts): number {
+export function oldGenerationBytes({ limitBytes, flags, hostBytes }: HeapFacts): number {
   const semiSpace = lastFlag(flags, 'max-semi-space-size') * MIB;
   const percentage = lastFlag(flags, 'max-old-space-size-percentage');
   // The percentage wins over the size, whatever their order.
@@ -33,10 +32,11 @@ export function oldGenerationBytes({ limitBytes, flags, hostBytes, isDeno }: Hea
   // A program may have changed NODE_OPTIONS for its children, so a flag only counts if it fits the limit.
   if (given > 0 && given < limitBytes) return given;
   if (semiSpace > 0 && youngBytes(semiSpace) < limitBytes) return limitBytes - youngBytes(semiSpace);
-  const most = SEMI_SPACE_BYTES_MAX[isDeno ? 'deno' : 'node'];
-  const proportional = limitBytes - youngBytes(Math.min(most, limitBytes / (OLD_PER_SEMI_SPACE + SEMI_SPACES)));
-  if (!isDeno || lastFlag(flags, 'max-heap-size') > 0) return proportional;
-  const byMemory = limitBytes - youngBytes(Math.min(most, (hostBytes ?? Infinity) / MEMORY_PER_SEMI_SPACE));
+  const proportional =
+    limitBytes - youngBytes(Math.min(SEMI_SPACE_BYTES_MAX, limitBytes / (OLD_PER_SEMI_SPACE + SEMI_SPACES)));
+  if (lastFlag(flags, 'max-heap-size') > 0) return proportional;
+  const byMemory =
+    limitBytes - youngBytes(Math.min(SEMI_SPACE_BYTES_MAX, (hostBytes ?? Infinity) / MEMORY_PER_SEMI_SPACE));
   return Math.min(proportional, Math.max(byMemory, hostBytes === undefined ? limitBytes / 2 : OLD_BYTES_MIN));
 }
 

@@ -76,7 +76,6 @@ export function hostMemory(): HostMemory | undefined {
     limitBytes: heap.getHeapStatistics().heap_size_limit,
     flags: settings.flags,
     hostBytes,
-    isDeno: host.Deno !== undefined,
   });
   const totalBytes =
     computerBytes && Math.min(computerBytes, containerBytes(settings.cgroupFiles, readFile, hostBytes ?? Infinity));

@@ -3,7 +3,6 @@ import { inScope } from '@flotilla/client/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   bundleTransport,
-  CleanupStack,
   isQuicAddress,
   printable,
   requireCertificates,
@@ -94,7 +93,7 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
   const endpoints = await endpointsOf(options.endpoints, process.env, process.cwd());
   const credentials = await readCredentials(options, process.env);
   const { token } = credentials;
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   const transports = await newTransports(options, endpoints, credentials);
   for (const transport of transports) stack.use(transport);
   return await work({

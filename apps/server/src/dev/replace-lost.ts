@@ -1,5 +1,4 @@
 import { FlotillaAdmin, type NodeAnswer } from '@flotilla/client';
-import { CleanupStack } from '@flotilla/node/internal';
 import { votersWithoutAddress } from '@flotilla/node/internal/health';
 import { transportsOf } from '@flotilla/node/internal/transports';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -9,7 +8,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
  * never returns. Resolves to whether any was replaced.
  */
 export async function replaceLost(endpoints: readonly string[], say: (line: string) => void): Promise<boolean> {
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   const transports = transportsOf({ tls: undefined, allowPlain: false });
   for (const transport of transports) stack.use(transport);
   const admin = stack.use(FlotillaAdmin.open({ endpoints, transports, runtime: systemRuntime }));

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { styleText } from 'node:util';
 import { denoHere, printable, printableJson } from '@flotilla/node/internal';
 import { ExitCode } from '../errors/exit-code.js';
 
@@ -36,19 +37,15 @@ export function warn(text: string): void {
 /** The meaning of a colour. */
 export type Tone = 'good' | 'bad' | 'heading';
 
-/**
- * Codes that begin and end a style (ECMA-48, SGR). `styleText` of Node 22.12 cannot be told which stream the text is
- * for.
- */
-const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
+const STYLES = { good: 'green', bad: 'red', heading: 'bold' } as const;
 
 /**
  * Escapes text, and colours it if standard output is a terminal and colours are not disabled (https://no-color.org).
  */
 export function toned(text: string, tone: Tone): string {
   if (text === '' || !process.stdout.isTTY || isPlain()) return printable(text);
-  const [on, off] = STYLES[tone];
-  return `\u001B[${on}m${printable(text)}\u001B[${off}m`;
+  // Its own check of the stream reads variables, for which Deno needs a permission.
+  return styleText(STYLES[tone], printable(text), { validateStream: false });
 }
 
 function isPlain(): boolean {

@@ -16,12 +16,6 @@ export function nextHeapMiB({ heapLimitBytes, totalBytes = 0 }: HostMemory): num
   return next > heapLimitBytes * 1.1 ? Math.floor(next / MIB) : undefined;
 }
 
-/** Node 22.15 and 23.11 have it; the types are those of the oldest Node that is supported. */
-interface Replaceable {
-  execve?(file: string, args: readonly string[], environment: NodeJS.ProcessEnv): void;
-}
-const replaceable = process as typeof process & Replaceable;
-
 /**
  * Replaces this process with one that has a larger heap, if the system allows it. A server whose data exceeds its heap
  * must still start, or no data could be deleted.
@@ -37,7 +31,7 @@ export async function startWithLargerHeap(
   const { heapLimitBytes } = memory;
   const limitMiB = Math.floor(heapLimitBytes / MIB);
   const next = nextHeapMiB(memory);
-  if (next !== undefined && replaceable.execve !== undefined && !isDeno && process.platform !== 'win32') {
+  if (next !== undefined && process.execve !== undefined && !isDeno && process.platform !== 'win32') {
     logger.warn('heap.too_small', { limitMiB, nextMiB: next, note: 'starting again with a larger one' });
     await flush();
     const { execPath, execArgv, argv, env } = process;
@@ -45,7 +39,7 @@ export async function startWithLargerHeap(
     const NODE_OPTIONS = withoutHeapLimits((env['NODE_OPTIONS'] ?? '').split(' ')).join(' ');
     const environment = { [GIVEN_HEAP_VARIABLE]: String(heapLimitBytes), ...env, NODE_OPTIONS };
     try {
-      replaceable.execve(execPath, [execPath, ...flags, ...argv.slice(1)], environment);
+      process.execve(execPath, [execPath, ...flags, ...argv.slice(1)], environment);
     } catch (error) {
       logger.warn('heap.restart_failed', { reason: (error as Error).message });
     }

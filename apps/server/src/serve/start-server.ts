@@ -1,7 +1,7 @@
 import type { MetricFamily } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import type { QuotaUse } from '@flotilla/kv';
-import { CleanupStack, type Logger, parseHttpAddress } from '@flotilla/node/internal';
+import { type Logger, parseHttpAddress } from '@flotilla/node/internal';
 import {
   isRemoved,
   type ServerConfig,
@@ -49,7 +49,7 @@ export async function startServer(
   // Only a server inside a program may do without HTTP.
   parseHttpAddress(config.http);
   optimiseEarly();
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   let quotaUses = (): readonly QuotaUse[] => [];
   stack.use(keepHeapHeadroom(systemRuntime, () => quotaUses()));
   stack.use(limitYoungGeneration());

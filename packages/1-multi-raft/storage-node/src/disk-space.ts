@@ -9,7 +9,7 @@ export interface DiskSpace {
   readonly sizeBytes: number;
 }
 
-/** What `statfs` reports. Older runtimes leave out `frsize`. */
+/** What `statfs` reports. Deno 2.8 and Node 26.0 leave out `frsize`. */
 interface BlockCounts {
   readonly bavail: number;
   readonly blocks: number;

@@ -14,7 +14,7 @@ import { lockedError, ownFolder } from './owner-file.js';
  * @throws StorageLocked, with the folder and, if known, its owner
  */
 export async function lockFolder(folder: string): Promise<FolderLock> {
-  const kernelLock = await takeKernelLock(folder);
+  const kernelLock = takeKernelLock(folder);
   if (kernelLock === 'busy') throw await lockedError(folder);
   let disown: (() => Promise<void>) | undefined;
   try {

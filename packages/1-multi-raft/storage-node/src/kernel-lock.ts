@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import type Sqlite from 'node:sqlite';
 import { isError } from '@flotilla/errors/internal';
-import { codeOf } from './node-error.js';
 
 const LOCK_FILE = 'lock';
 const SQLITE_BUSY = 5;
@@ -20,10 +19,10 @@ const held = new Set<Sqlite.DatabaseSync>();
  * Neither Node nor Deno offers file locks, but both include SQLite, which uses them on every system: an exclusive
  * transaction on an empty database.
  *
- * @returns `busy` if another process has the lock; undefined without SQLite: before Node 22.13, or if it is disabled
+ * @returns `busy` if another process has the lock; undefined if a flag of Node has disabled SQLite
  */
-export async function takeKernelLock(folder: string): Promise<KernelLock | 'busy' | undefined> {
-  const sqlite = await loadSqlite();
+export function takeKernelLock(folder: string): KernelLock | 'busy' | undefined {
+  const sqlite = process.getBuiltinModule('node:sqlite') as typeof Sqlite | undefined;
   if (sqlite === undefined) return undefined;
   const database = new sqlite.DatabaseSync(join(folder, LOCK_FILE));
   try {
@@ -39,16 +38,6 @@ export async function takeKernelLock(folder: string): Promise<KernelLock | 'busy
       if (held.delete(database)) database.close();
     },
   };
-}
-
-async function loadSqlite(): Promise<Pick<typeof Sqlite, 'DatabaseSync'> | undefined> {
-  try {
-    // Jest refuses `import()` unless it is run with a flag.
-    return process.getBuiltinModule?.('node:sqlite') ?? (await import('node:sqlite'));
-  } catch (error) {
-    if (codeOf(error) === 'ERR_UNKNOWN_BUILTIN_MODULE') return undefined;
-    throw error;
-  }
 }
 
 function isBusy(error: unknown): boolean {

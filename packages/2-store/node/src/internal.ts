@@ -7,7 +7,6 @@ export { certificateFacts, type CertificateFacts, readCertificates } from './cer
 export { certificateHosts } from './certificates/certificate-hosts.js';
 export type { CertificateStatus } from './certificates/certificate-reloader.js';
 export { readCredentials } from './certificates/read-credentials.js';
-export { CleanupStack } from './cleanup-stack.js';
 export {
   type Deno,
   denoHere,

@@ -4,9 +4,8 @@ import { type Migration, type PathParser, readMigrations } from './migrations/mi
 
 /** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
 export async function migrationsOf(definition: DatabaseCode, parsePath?: PathParser): Promise<readonly Migration[]> {
-  const sqlite = process.getBuiltinModule('node:sqlite') as object | undefined;
-  if (sqlite === undefined || !('backup' in sqlite))
-    throw invalidConfig('runtime', 'flotilla/sqlite needs Node 22.16 or newer, or Deno');
+  if (process.getBuiltinModule('node:sqlite') === undefined)
+    throw invalidConfig('runtime', 'flotilla/sqlite needs node:sqlite, which this runtime lacks or has disabled');
   checkOptions(definition, { startFrom: PATH, baseline: WHOLE });
   checkFunctions(definition);
   return await readMigrations(definition.migrations, parsePath);

@@ -6,7 +6,7 @@ import { Semaphore } from '@flotilla/cluster/internal';
 
 /** Up to this size, the trip to another thread costs this thread more than the work does. */
 const SYNCHRONOUS_BYTES_MAX = 4096;
-/** Brotli's lowest quality packs as well as deflate's, at three times its speed. Node 22.12 has no zstd. */
+/** Brotli's lowest quality packs as well as deflate's, at three times its speed. Stored backups depend on Brotli. */
 const FASTEST = { [constants.BROTLI_PARAM_QUALITY]: 0, [constants.BROTLI_PARAM_LGWIN]: 16 };
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;

@@ -15,7 +15,7 @@ import {
 import type { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
-import { closeInOrder } from '../cleanup-stack.js';
+import { closeInOrder } from '../close-in-order.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { EmbeddedServer } from './embedded-server.js';

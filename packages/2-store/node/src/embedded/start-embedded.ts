@@ -15,7 +15,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import { backupSettingsOf } from '../backups/backups-option.js';
-import { closeInOrder } from '../cleanup-stack.js';
+import { closeInOrder } from '../close-in-order.js';
 import { parseAllowedHosts } from '../http/http-address.js';
 import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';

@@ -1,6 +1,6 @@
 import type { HealingGuide, RaftNodeOptions } from '@flotilla/cluster/internal';
 import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
-import { CleanupStack, closeInOrder } from '../cleanup-stack.js';
+import { closeInOrder } from '../close-in-order.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { openResources } from '../server/open-resources.js';
 import { requirePermissions, type ServerConfig } from '../server/server-config.js';
@@ -42,7 +42,7 @@ async function openGroup(
   program: Program,
   guide: HealingGuide | undefined,
 ): Promise<GroupNode> {
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   const resources = stack.use(await openResources(config, lifecycle));
   const { storage, transports, folder } = resources;
   const { listen } = config.node;

@@ -1,7 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { microtask } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { closeInOrder } from '../cleanup-stack.js';
+import { closeInOrder } from '../close-in-order.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { Logger } from '../log/logger.js';
 import type { ServerConfig } from '../server/server-config.js';

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Runtime } from '@flotilla/runtime';
 
 /** Taken when the module loads, since a program may start its server inside the first request. */
@@ -9,8 +9,7 @@ const inFirstContext = AsyncLocalStorage.snapshot();
  * and that work would otherwise see the context of whichever call woke it.
  */
 export function inOwnContext<T>(run: () => T): T {
-  // On Node 22, `enterWith` changes the current resource for good, so each run gets a new one.
-  return inFirstContext(() => new AsyncResource('flotilla').runInAsyncScope(run));
+  return inFirstContext(run);
 }
 
 /** A runtime whose timers and turns do not inherit the context in which they were asked for. */

@@ -2,9 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { CallGate } from '@flotilla/client/internal';
 import { shutdown } from '@flotilla/errors/internal';
 
-/**
- * Set while code runs that a stop waits for, such as an effect. On Node 22 its first use slows all promises a little.
- */
+/** Set while code runs that a stop waits for, such as an effect. */
 const awaitedBy = new AsyncLocalStorage<RunningCalls>();
 
 /** The calls that a program has made on the server inside it. A stop refuses new ones, and waits for the others. */

@@ -13,7 +13,6 @@ import type { PageHttp } from '@flotilla/transport-ws/internal';
 import { droppedStatus, hostBackupsOf } from '../backups/host-backups.js';
 import { type MemberBackups, startBackups } from '../backups/member-backups.js';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
-import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { EventLog } from '../log/event-log.js';
 import { processName } from '../process-name.js';
@@ -123,7 +122,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     const { host, port = 0 } = parseAddress(address);
     await checkAddress({ key: 'listen', address, host, port });
   }
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   const resources = stack.use(await openResources(config, lifecycle, around.pageHttp));
   const { identity, transports, storage, folder } = resources;
   if (stateMachine === undefined) stack.use(await files.open(storage.catalog));

@@ -3,7 +3,6 @@ import { openNodeStorage } from '@flotilla/storage-node';
 import type { Transport } from '@flotilla/transport';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
-import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
 import { lacksQuicPermissions } from '../deno/serve-permissions.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
@@ -41,7 +40,7 @@ export async function openResources(
   const identity = await readServerIdentity(config);
   // On Deno this check would need more permissions than the server, so opening the storage reports the problem.
   if (config.storage === undefined && denoHere() === undefined) await checkDataFolder(dataFolder);
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   const proofs =
     identity &&
     new CertificateProofVerifier({

@@ -2,7 +2,6 @@ import { type FlotillaClient, lendClient, type LentClient } from '@flotilla/clie
 import type { ClusterNode, MetricFamily, Readiness } from '@flotilla/cluster';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { groupsWithSessions, internalsOf } from '@flotilla/kv/internal/endpoint';
-import { CleanupStack } from '../cleanup-stack.js';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
 import { PublicHttp } from '../http/public-http.js';
 import type { ServerLifecycle, StopSteps } from '../lifecycle/server-lifecycle.js';
@@ -51,7 +50,7 @@ export async function startNode(
   validateConfig(config);
   const progress: { open?: OpenNode } = {};
   const readiness = (): Readiness => lifecycle.readiness(() => progress.open && readinessChecks(progress.open));
-  await using stack = new CleanupStack();
+  await using stack = new AsyncDisposableStack();
   // A server without the API loads none of its libraries.
   const apiModule = config.httpApi === 'off' ? undefined : await import('../http/api-listener.js');
   const opened = Promise.withResolvers<OpenNode>();

@@ -58,8 +58,6 @@ interface Cursor {
   rows: IterableIterator<unknown>;
   /** What has ended the rows when they were read ahead. */
   error?: Error;
-  /** Node 22 would otherwise collect it while its rows are read. */
-  readonly statement: NativeStatement;
   readonly readsVirtualTable: boolean;
 }
 
@@ -183,7 +181,7 @@ export class CallStatements {
     const readsVirtualTable =
       this.#writes !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);
     const rows = connection.watched(() => statement.iterate(...argumentsOf(bindings)));
-    const cursor = { statement, rows, readsVirtualTable };
+    const cursor = { rows, readsVirtualTable };
     this.#cursors.add(cursor);
     return this.#rowsOf(cursor);
   }

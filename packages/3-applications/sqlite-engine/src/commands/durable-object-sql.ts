@@ -113,7 +113,7 @@ class Cursor<Row> implements SqlCursor<Row> {
   }
 
   raw<Values>(): RawRows<Values> {
-    // Node 22 and Deno give each iterator of an array the method `toArray`.
+    // Node and Deno give each iterator of an array the method `toArray`.
     return this.#rows as Iterator<unknown> as RawRows<Values>;
   }
 

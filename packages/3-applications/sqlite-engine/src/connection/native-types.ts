@@ -7,11 +7,9 @@ export interface NativeStatement extends Omit<StatementSync, 'iterate'> {
   columns(): SqlColumn[];
 }
 
-export interface NativeDatabase extends Omit<DatabaseSync, 'prepare' | 'function' | 'limits' | 'enableDefensive'> {
+export interface NativeDatabase extends Omit<DatabaseSync, 'prepare' | 'function' | 'enableDefensive'> {
   prepare(sql: string): NativeStatement;
   function(name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void;
-  /** Older versions of Deno lack it. `length` is that of the longest text or blob, in bytes. */
-  readonly limits?: { length: number };
   /** Only runtimes that have it are defensive. */
   enableDefensive?(isOn: boolean): void;
 }

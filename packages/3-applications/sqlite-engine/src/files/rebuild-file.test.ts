@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
 import { openToRead, openToWrite } from '@flotilla/storage-node/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { openPlain } from '../../test/plain-database.js';
 import { rebuildFile } from './rebuild-file.js';
 import { TargetPages } from './tree-writer.js';
 
@@ -18,7 +18,7 @@ function rebuild(from: string, to: string): number {
 }
 
 function contentOf(path: string) {
-  using database = openPlain(path);
+  using database = new DatabaseSync(path);
   const all = (sql: string) => database.prepare(sql).all();
   return {
     check: all('PRAGMA integrity_check'),
@@ -46,7 +46,7 @@ test('any database keeps its rows, rowids and schema, and loses its free pages',
   await fc.assert(
     fc.property(shape, ({ pageBytes, encoding, autoVacuum, rows, bytes, tables, comment }) => {
       const [from, to] = [join(folder.path, `${count++}`), join(folder.path, `${count++}`)];
-      const database = openPlain(from);
+      const database = new DatabaseSync(from);
       database.exec(`PRAGMA page_size = ${pageBytes}; PRAGMA encoding = '${encoding}'; PRAGMA synchronous = OFF;
         PRAGMA auto_vacuum = ${autoVacuum}; PRAGMA user_version = 7; BEGIN;
         CREATE TABLE t (a, b /* ${'x'.repeat(comment)} */); CREATE INDEX by_a ON t (a DESC, b COLLATE NOCASE);
@@ -62,7 +62,7 @@ test('any database keeps its rows, rowids and schema, and loses its free pages',
       const pages = rebuild(from, to);
       expect(readFileSync(to).length).toBe(pages * 4_096);
       expect(contentOf(to)).toEqual(contentOf(from));
-      using rebuilt = openPlain(to);
+      using rebuilt = new DatabaseSync(to);
       const settings = 'SELECT * FROM pragma_freelist_count, pragma_auto_vacuum, pragma_page_size, pragma_journal_mode';
       expect(Object.values(rebuilt.prepare(settings).get()!)).toEqual([0, 0, 4_096, 'wal']);
       rebuilt.exec(
@@ -79,11 +79,11 @@ test('a schema of any size around that of the first page is kept', async () => {
   for (let bytes = 3_900; bytes < 4_100; bytes += 13) {
     const [from, to] = [join(folder.path, `${bytes}`), join(folder.path, `${bytes}-new`)];
     {
-      using database = openPlain(from);
+      using database = new DatabaseSync(from);
       database.exec(`PRAGMA page_size = 8192; PRAGMA synchronous = OFF; CREATE TABLE t (a /* ${'x'.repeat(bytes)} */)`);
     }
     rebuild(from, to);
-    using rebuilt = openPlain(to);
+    using rebuilt = new DatabaseSync(to);
     rebuilt.exec('PRAGMA synchronous = OFF; INSERT INTO t VALUES (1); CREATE TABLE later (a)');
     expect(rebuilt.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
   }
@@ -93,7 +93,7 @@ test('a file with any damage ends in a result or an error, and is never read for
   await using folder = await temporaryFolder();
   const [from, to] = [join(folder.path, 'from'), join(folder.path, 'to')];
   {
-    using database = openPlain(from);
+    using database = new DatabaseSync(from);
     database.exec(
       `PRAGMA page_size = 512; CREATE TABLE t (a UNIQUE); ${counting(40)} INSERT INTO t SELECT zeroblob(20 * i) FROM n`,
     );

@@ -3,7 +3,7 @@ import { invariant } from '@flotilla/errors';
 import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal';
 import type { DiskFile } from '@flotilla/storage/internal';
 import { PAGE_BYTES } from '@flotilla/tenants/internal';
-import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
+import { openNative } from '../connection/node-sqlite.js';
 import { TenantConnection } from '../connection/tenant-connection.js';
 import { type Committed, committedSince, type WalPosition } from './wal-frames.js';
 
@@ -49,7 +49,7 @@ export class ScratchConnection implements Disposable {
       else if (source !== undefined) onDisk('write', link, () => writeFileSync(link, source, { mode: 0o600 }));
       connection = this.connection = new TenantConnection(
         path ?? link,
-        onDisk('open', link, () => openWithNumberedParameters(link)),
+        onDisk('open', link, () => openNative(link)),
       );
       if (ifLocked === 'wait') connection.ownScript(WAIT);
       // Setting the limit reads the file, which opens the WAL.
@@ -94,7 +94,7 @@ export class ScratchConnection implements Disposable {
   }
 }
 
-/** See `committedSince`. Node 22.16 has such a version. */
+/** See `committedSince`. A Node that was built with the SQLite of its system can have such a version. */
 function omitsChecksums(connection: TenantConnection): boolean {
   const [row] = connection.own<{ version: string }>('SELECT sqlite_version() AS version');
   const [, minor = 0, patch = 0] = row?.version.split('.').map(Number) ?? [];

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
 import type { DiskFile } from '@flotilla/storage/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { openPlain } from '../../test/plain-database.js';
 import { committedSince } from './wal-frames.js';
 
 const [HEADER_BYTES, FRAME_BYTES] = [32, 4_120];
@@ -17,7 +17,7 @@ const fileOf = (bytes: Buffer) =>
 async function logs(): Promise<[Buffer, Buffer]> {
   await using folder = await temporaryFolder();
   const path = join(folder.path, 'file');
-  using database = openPlain(path);
+  using database = new DatabaseSync(path);
   database.exec('PRAGMA journal_mode = WAL; CREATE TABLE t (a)');
   const first = readFileSync(`${path}-wal`);
   database.exec('INSERT INTO t VALUES (zeroblob(9000))');

@@ -13,7 +13,7 @@ const HAS_HISTORY = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name =
 export function historyInFile(path: string): MigrationIdentity[] | undefined {
   let database: DatabaseSync | undefined;
   try {
-    // The command also runs on Node 22.12, which lacks this module.
+    // An import would keep the command from starting where a flag has disabled this module.
     database = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(path, { readOnly: true });
     if (database.prepare(HAS_HISTORY).get() === undefined) return undefined;
     const rows = database.prepare('SELECT sql FROM flotilla_migrations ORDER BY number').all() as { sql: string }[];

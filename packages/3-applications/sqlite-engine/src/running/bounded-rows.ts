@@ -24,8 +24,7 @@ const VALUE_PER_FILE = 4;
  * SQLite's own memory has no limit on Node, so a `group_concat` over a join that lacks its condition could end the
  * member. Until the result is disposed, such a statement fails with SQLITE_TOOBIG.
  */
-export function boundValues({ limits }: NativeDatabase, fileBytes: number): Disposable | undefined {
-  if (limits === undefined) return undefined;
+export function boundValues({ limits }: NativeDatabase, fileBytes: number): Disposable {
   const usual = limits.length;
   limits.length = Math.min(usual, Math.max(ROWS_BYTES_MAX, VALUE_PER_FILE * fileBytes));
   return { [Symbol.dispose]: () => void (limits.length = usual) };

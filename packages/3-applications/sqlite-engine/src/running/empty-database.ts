@@ -1,7 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type MigrationChoice, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
-import { IN_MEMORY } from '../connection/node-sqlite.js';
-import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
+import { IN_MEMORY, openNative } from '../connection/node-sqlite.js';
 import { TenantConnection } from '../connection/tenant-connection.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
@@ -11,7 +10,7 @@ export function migratedInMemory(
   key: string | undefined,
   choice?: MigrationChoice,
 ): TenantConnection {
-  const connection = new TenantConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
+  const connection = new TenantConnection(IN_MEMORY, openNative(IN_MEMORY));
   try {
     connection.ownScript('PRAGMA foreign_keys = ON');
     migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key), choice);

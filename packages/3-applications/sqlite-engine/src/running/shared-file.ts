@@ -21,7 +21,7 @@ import {
   type RunSpec,
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
-import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
+import { openNative } from '../connection/node-sqlite.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { schemaPagesOf } from '../files/schema-pages.js';
 import { FILE_HEADER_BYTES } from '../files/tree-pages.js';
@@ -81,7 +81,7 @@ export class SharedFile implements Disposable {
     try {
       connection = this.connection = new SharedConnection(
         path,
-        onDisk('open', path, () => openWithNumberedParameters(path)),
+        onDisk('open', path, () => openNative(path)),
       );
       connection.ownScript(SETUP);
     } catch (error) {

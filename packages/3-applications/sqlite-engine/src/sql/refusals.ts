@@ -15,7 +15,7 @@ export const NOTE_MIGRATION = 'INSERT INTO flotilla_migrations VALUES (?, ?)';
 export const ROLLBACK_REASON = 'ROLLBACK would also undo earlier commands; use ABORT';
 
 const NUL_REASON =
-  'a parameter has a NUL character, at which Deno and Node 22 would cut the text when they read it. ' +
+  'a parameter has a NUL character, at which Deno and Node 26.0 would cut the text when they read it. ' +
   "Clean it with text.replaceAll('\\0', ''), or store it as a Uint8Array";
 
 export function refused(sql: string, reason: string): FlotillaError<'InvalidArgument'> {

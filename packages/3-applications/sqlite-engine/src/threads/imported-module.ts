@@ -1,7 +1,7 @@
 // How a thread gets the functions of the program.
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import * as modules from 'node:module';
+import { createRequire, registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { ResolvedImport } from '../code/own-files.js';
@@ -13,27 +13,10 @@ const TSX_FLAG = /^(?:--import=)?(?:tsx(?:\/esm)?|(file:.*\/tsx\/dist\/.*))$/;
 
 type Exports = Partial<TenantFunctions> & { readonly default?: Partial<TenantFunctions> };
 
-/** From Node 22.15 on, and in Deno. The types of this repository are those of an older Node. */
-interface Hooks {
-  registerHooks?(hooks: {
-    resolve(specifier: string, context: Context, next: (specifier: string, context: Context) => Resolved): Resolved;
-  }): { deregister(): void };
-}
-
-interface Context {
-  readonly parentURL?: string;
-}
-
-interface Resolved {
-  readonly url: string;
-}
-
 interface Imported {
   readonly functions: TenantFunctions;
-  /**
-   * Differs once the module, or any file that it imports, has changed. Undefined if the runtime does not name those.
-   */
-  readonly digest: string | undefined;
+  /** Differs once the module, or any file that it imports, has changed. */
+  readonly digest: string;
   readonly imports: readonly ResolvedImport[];
 }
 
@@ -48,7 +31,7 @@ export async function importModule(module: string | undefined, startedAtMs: numb
   let isImported = false;
   try {
     await registerTsx(module);
-    const hooks = (modules as Hooks).registerHooks?.({
+    registerHooks({
       resolve(specifier, context, next) {
         const resolved = next(specifier, context);
         if (isImported && !urls.has(resolved.url)) checkUnchanged(resolved.url, startedAtMs);
@@ -60,7 +43,7 @@ export async function importModule(module: string | undefined, startedAtMs: numb
     const exported = (await import(module)) as Exports;
     isImported = true;
     const { commands = {}, queries = {} } = exported.commands === undefined ? (exported.default ?? {}) : exported;
-    return { functions: { commands, queries }, digest: hooks && digestOf(urls), imports };
+    return { functions: { commands, queries }, digest: digestOf(urls), imports };
   } catch (cause) {
     throw invalidConfig('module', `a thread cannot import ${module}: ${(cause as Error).message}`);
   }
@@ -77,7 +60,7 @@ function checkUnchanged(url: string, sinceMs: number): void {
 async function registerTsx(module: string): Promise<void> {
   const flag = process.execArgv.map((each) => TSX_FLAG.exec(each)).find((match) => match !== null);
   if (flag === undefined) return;
-  const api = pathToFileURL(modules.createRequire(flag[1] ?? module).resolve('tsx/esm/api')).href;
+  const api = pathToFileURL(createRequire(flag[1] ?? module).resolve('tsx/esm/api')).href;
   ((await import(api.replace(/\.cjs$/, '.mjs'))) as { register(): void }).register();
 }
 

@@ -43,8 +43,8 @@ export interface Names {
   /** The text of each function, by its name. */
   readonly commands: ReadonlyMap<string, string>;
   readonly queries: ReadonlyMap<string, string>;
-  /** Of the files that it has imported; undefined if it cannot tell which those are. */
-  readonly digest: string | undefined;
+  /** Of the files that it has imported. */
+  readonly digest: string;
   readonly imports: readonly ResolvedImport[];
 }
 

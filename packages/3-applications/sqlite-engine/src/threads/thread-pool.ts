@@ -201,8 +201,7 @@ export class ThreadPool {
     try {
       const names = await thread.started;
       // Newer functions would run on the schema of this member's migrations.
-      const isLater = number >= usual;
-      if (names.digest === undefined ? isLater : names.digest !== (this.#digest ??= names.digest))
+      if (names.digest !== (this.#digest ??= names.digest))
         throw invalidConfig('module', 'it, or a file that it imports, may have changed since this member started');
       slot.isStarting = false;
       this.#free(slot);

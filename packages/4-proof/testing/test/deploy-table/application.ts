@@ -1,6 +1,6 @@
 // The application of a row, as real files. It stores payments, and its later release may also store their currency.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import * as modules from 'node:module';
+import { createRequire, registerHooks } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { TenantTypes } from '@flotilla/client';
@@ -34,15 +34,9 @@ export interface Shop extends TenantTypes {
 
 type Files = Readonly<Record<string, string>>;
 type ResolvedImport = NonNullable<DatabaseOrigin['imports']>[number];
-type Resolve = (specifier: string, context: { readonly parentURL?: string }) => { readonly url: string };
-
-/** The types of this repository are those of an older Node. */
-interface Hooks {
-  registerHooks(hooks: { resolve(...given: [...Parameters<Resolve>, Resolve]): unknown }): { deregister(): void };
-}
 
 /** Node itself loads the application, also where Vite loads the test. */
-const require = modules.createRequire(import.meta.url);
+const require = createRequire(import.meta.url);
 const STORE_CURRENCY = "db.prepare('UPDATE payments SET currency = ? WHERE id = ?').run";
 const STORE_PROPERTY = `${STORE_CURRENCY}(payment.currency ?? null, payment.id);`;
 
@@ -157,7 +151,7 @@ function bundle(entry: string): string {
 /** Notes the imports of a module, as the thread of a member does. */
 function load(path: string): { readonly code: DatabaseCode; readonly imports: readonly ResolvedImport[] } {
   const imports: ResolvedImport[] = [];
-  const hooks = (modules as object as Hooks).registerHooks({
+  const hooks = registerHooks({
     resolve(specifier, context, next) {
       const resolved = next(specifier, context);
       imports.push({ parent: context.parentURL ?? '', specifier, url: resolved.url });

@@ -1,6 +1,7 @@
 import { globSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
 import type { Testbed } from '../processes/testbed.js';
 
@@ -32,24 +33,22 @@ export async function fileProblems(
   // SQLite would add files beside those of a running member.
   const copy = join(folder, `${key}.sqlite`);
   await writeFile(copy, content);
-  const problems = await contentProblems(copy, names).catch((error: unknown) => [String(error)]);
+  const problems = contentProblems(copy, names);
   if (problems.length === 0) await rm(copy);
   return problems.map((problem) => `the files of tenant ${key}, copied to ${copy}: ${problem}`);
 }
 
-async function contentProblems(path: string, names: readonly string[]): Promise<string[]> {
-  // Node 22 warns of this module, which runs without tenants do not need.
-  const { DatabaseSync } = await import('node:sqlite');
-  const database = new DatabaseSync(path);
-  const column = (sql: string): string[] =>
-    (database.prepare(sql).all() as object[]).map((row) => String(Object.values(row)[0]));
+function contentProblems(path: string, names: readonly string[]): string[] {
   try {
+    using database = new DatabaseSync(path);
+    const column = (sql: string): string[] =>
+      (database.prepare(sql).all() as object[]).map((row) => String(Object.values(row)[0]));
     const damage = column('PRAGMA integrity_check').filter((line) => line !== 'ok');
     // A command of unknown outcome may have come after the last read.
     const stored = column('SELECT name FROM calls ORDER BY number');
     const hasAll = names.every((name, at) => stored[at] === name);
     return hasAll ? damage : [...damage, 'they lack rows that a query returned'];
-  } finally {
-    database.close();
+  } catch (error) {
+    return [String(error)];
   }
 }

@@ -45,8 +45,9 @@ test('the stored bytes of each kind of value stay as they are', () => {
   );
 });
 
-test('a number that only a subnormal float16 could hold keeps its five bytes, which cborg 7 would make three', () => {
+test('a number that only a subnormal float16 could hold keeps its five bytes, which cborg would make three', () => {
   expect(toHex(encodeValue(3 * 2 ** -24))).toBe('fa34400000');
+  expect(toHex(encodeValue([-1_023 * 2 ** -24, 2 ** -24, 2 ** -14]))).toBe('83fab87fc000f90001f90400');
 });
 
 const circle: Record<string, unknown> = {};

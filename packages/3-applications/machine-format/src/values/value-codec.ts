@@ -27,7 +27,7 @@ const ENCODING: EncodeOptions = {
   // Keeps the order of keys. The option is declared without `undefined`.
   mapSorter: undefined as never,
   typeEncoders: {
-    number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, value)] : null),
+    number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, value)] : subnormalTokens(value)),
     string: (text: string) =>
       text.isWellFormed() ? null : [Object.assign(new Token(Type.string, text), { encodedBytes: wtf8Encode(text) })],
     bigint(value: bigint) {
@@ -46,7 +46,7 @@ const ENCODING: EncodeOptions = {
 };
 
 const DECODING: DecodeOptions = {
-  strictUtf8: true,
+  rejectInvalidUtf8: true,
   tags: {
     [TAG.bigint]: decodeBigint,
     [TAG.negativeBigint]: (content) => -1n - decodeBigint(content),
@@ -72,6 +72,19 @@ class Wtf8Tokenizer extends Tokenizer {
     const token = super.next();
     return token.byteValue === undefined ? token : new Token(Type.string, wtf8Decode(token.byteValue));
   }
+}
+
+/**
+ * A subnormal float16 is stored as a float32, unless it is a power of two. cborg would write three bytes, and replicas
+ * compare their bytes. Null for any other number.
+ */
+function subnormalTokens(value: number): Token[] | null {
+  const units = Math.abs(value) * 2 ** 24;
+  if (units >= 2 ** 10 || !Number.isInteger(units) || (units & (units - 1)) === 0) return null;
+  const [bits = 0] = new Uint32Array(Float32Array.of(value).buffer);
+  // cborg has no token for a float32. Its encoder of negative integers writes the type's first bits, and then -1 - n.
+  const type = Object.assign(new Type(Type.negint.major, 'float32', true), { majorEncoded: Type.float.majorEncoded });
+  return [new Token(type, -1 - bits)];
 }
 
 function decodeBigint(content: () => unknown): bigint {

@@ -29,7 +29,7 @@ export async function threadSource() {
     format: 'iife',
     platform: 'neutral',
     mainFields: ['module', 'main'],
-    target: ['node26', 'deno2.8'],
+    target: 'node26', // Deno 2.8 runs this syntax too. With a target of Deno, esbuild would make `require` of `import()`.
     conditions: ['@flotilla/source'],
     plugins: [builtins, licences],
   });

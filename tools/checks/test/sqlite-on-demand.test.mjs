@@ -20,7 +20,7 @@ test.for(Object.keys(LOADS))('as %s, LocalCluster loads node:sqlite only for a d
     console.log(JSON.stringify([before, hasSqlite(), await cluster.of('a').answer()]));
     await cluster.stop();
   })()`;
-  const printed = execFileSync(process.execPath, ['--no-warnings', `--input-type=${type}`, '-e', program], {
+  const printed = execFileSync(process.execPath, [`--input-type=${type}`, '-e', program], {
     cwd: root,
   });
   expect(JSON.parse(printed)).toEqual([false, true, 42]);

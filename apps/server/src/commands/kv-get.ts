@@ -8,15 +8,6 @@ import { linesOf, pairJson } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
 import { bytesArgument, keyNotFound, type KvReadOptions, readCommand } from './kv-options.js';
 
-/** Node and Deno have these parts of JSON, but the type library does not yet. */
-interface JsonWithSource {
-  parse(
-    text: string,
-    reviver: (name: string, value: unknown, context: { readonly source?: string }) => unknown,
-  ): unknown;
-  rawJSON(text: string | undefined): unknown;
-}
-
 interface GetOptions extends KvReadOptions {
   readonly revision?: number;
   readonly raw?: boolean;
@@ -55,10 +46,9 @@ export function printValue(value: Uint8Array, raw: boolean): void {
 
 /** The value for `JSON.stringify`, with all digits of its numbers. @throws InvalidValue */
 function exactJson(pair: KeyValuePair): unknown {
-  const exact = JSON as unknown as JsonWithSource;
   try {
-    return exact.parse(pair.text(), (_, value, { source }) =>
-      typeof value === 'number' ? exact.rawJSON(source) : value,
+    return JSON.parse(pair.text(), (_, value: unknown, { source }) =>
+      typeof value === 'number' && source !== undefined ? JSON.rawJSON(source) : value,
     );
   } catch {
     // It throws an error that names the key.

@@ -14,7 +14,7 @@ let iterationErrors: IterationErrors | undefined;
 
 export function openNative(location: string): NativeDatabase {
   requireSupportedDeno();
-  // A bundler would move an import to the top of a program that has no database, and may run on a Node without it.
+  // A bundler would move an import to the top of a program that has no database, and may run where it is disabled.
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   if (iterationErrors === undefined) {
     const empty = new DatabaseSync(IN_MEMORY) as NativeDatabase;

@@ -11,6 +11,7 @@ import { regionOfHost } from './bucket-address.js';
 import { currentKeys } from './bucket-credentials.js';
 import { harmless, isPassing, type Refusal, refusalError } from './bucket-errors.js';
 import { textOf } from './bucket-xml.js';
+import { http1Only } from './http1-only.js';
 import { checkObjectSize } from './object-paths.js';
 import { abortError, CALL_MS, transferMs } from './store-call.js';
 
@@ -127,7 +128,14 @@ async function exchange(
     const response = await within(transferMs(body?.length ?? 0), async () => {
       const headers = await signed(method, url, unsigned, keys);
       const content = (body ?? null) as Uint8Array<ArrayBuffer> | null;
-      return fetch(url, { method, headers, body: content, redirect: 'manual', signal: connection.signal });
+      return fetch(url, {
+        method,
+        headers,
+        body: content,
+        redirect: 'manual',
+        signal: connection.signal,
+        ...http1Only(),
+      });
     });
     const { status, headers } = response;
     const read = (offset: number, length: number): Promise<Uint8Array> =>

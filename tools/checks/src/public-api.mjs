@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { API, SymbolFlags } from 'typescript/unstable/sync';
+import { API, SymbolFlags } from 'typescript/sync';
 import { projects, root } from './workspace.mjs';
 
 /** The report of each package that users can import, by its path in the repository. */
@@ -37,7 +37,7 @@ export function withTypeChecker(files, use) {
   writeFileSync(config, JSON.stringify({ compilerOptions, files }));
   const api = new API({ cwd: root });
   try {
-    return use(api.updateSnapshot({ openProjects: [config] }).getProjects()[0]);
+    return use(api.createSnapshot({ openProjects: [config] }).getProjects()[0]);
   } finally {
     api.close();
     rmSync(folder, { recursive: true });

@@ -1,7 +1,7 @@
 // Finds the types that a public signature of `flotilla` names, but that users cannot import.
 import { relative } from 'node:path';
-import { SyntaxKind } from 'typescript/unstable/ast';
-import { SymbolFlags } from 'typescript/unstable/sync';
+import { SyntaxKind } from 'typescript/ast';
+import { SymbolFlags } from 'typescript/sync';
 import { isDeprecated, publicEntries, withTypeChecker } from './public-api.mjs';
 import { projects, root } from './workspace.mjs';
 

@@ -1,3 +1,4 @@
+/// <reference lib="es2026.json" />
 import type { KeyValuePair } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { printable } from '@flotilla/node/internal';

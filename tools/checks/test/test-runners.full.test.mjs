@@ -9,7 +9,7 @@ import { environment } from '../src/user-computer.mjs';
 
 const JEST = ['node_modules/jest/bin/jest.js', '--ci'];
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run'];
-const PACKAGES = ['jest@30.5.2', 'ts-jest@29.4.15', 'typescript@5.9.3', 'vitest@5.1.1', 'bun@1.5.0'];
+const PACKAGES = ['jest@30.5.2', 'ts-jest@29.4.15', 'typescript@5.9.3', 'vitest@5.1.2', 'bun@1.5.0'];
 const JSDOM = ['jest-environment-jsdom@30.5.2', 'jsdom@31.3.0'];
 const untyped = `${COMMON_JS_EXAMPLE}test('greets', async () => expect(await greet()).toBe('hello'), 60_000);\n`;
 const typed = (runner) => `import { expect, test } from '${runner}';

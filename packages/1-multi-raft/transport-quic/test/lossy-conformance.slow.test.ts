@@ -1,33 +1,33 @@
-import type { TransportLimits } from '@flotilla/transport';
+import type { Transport } from '@flotilla/transport';
 import { transportConformance } from '@flotilla/transport/conformance';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { suiteRuntime } from '../../transport/test/real-time-conformance.js';
 import { LossyListening } from './lossy-transport.js';
 import { ProxyProcess } from './proxy-process.js';
-import { underTest } from './under-test.js';
+import { conformanceOptions, underTest } from './under-test.js';
 
 /**
- * Where packets are lost a dial needs its time, also where the suite gives it little: before a first answer nothing is
- * known of the round trip, and what is lost is sent again after 1, 2, 4, 8 s. Of hundreds of dials that lose a packet
- * in twenty, one loses four in a row.
+ * At a loss of 5 %, QUIC sends only a few packets in a round trip, so a stream of 24 MiB takes thousands of them. On a
+ * busy computer, each round trip also waits for the scheduler. Only a hang lasts this long, in ms.
  */
-function patient(limits: Partial<TransportLimits>): Partial<TransportLimits> {
-  const { handshakeTimeoutMs: given } = limits;
-  return { ...limits, handshakeTimeoutMs: given === undefined ? 20_000 : 8 * given };
-}
+const HANG_MS = 900_000;
 
 for (const percent of process.env['FLOTILLA_FULL'] === '1' ? [1, 5] : [5]) {
-  describe(`QUIC that loses ${percent} % of its packets, and reorders the others`, () => {
+  describe(`QUIC that loses ${percent} % of its packets, and reorders the others`, { timeout: 2 * HANG_MS }, () => {
     let proxies: ProxyProcess;
     beforeAll(async () => {
       proxies = await ProxyProcess.start();
     });
     afterAll(() => proxies.close());
     const conditions = { lossRate: percent / 100, delayMs: { min: 0, max: 1.5 } };
+    const behindProxy = (transport: Transport) => new LossyListening(transport, proxies, conditions);
     transportConformance(
       { describe, test },
       {
-        create: (limits) =>
-          underTest(patient(limits), (transport) => new LossyListening(transport, proxies, conditions)),
+        create: async (limits) => ({
+          ...(await underTest(conformanceOptions(limits), behindProxy)),
+          runtime: suiteRuntime(HANG_MS),
+        }),
         supports: { ports: true },
       },
     );

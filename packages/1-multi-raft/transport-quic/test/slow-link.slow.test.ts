@@ -23,7 +23,8 @@ const overEach = test.concurrent.each(['quic', 'wt'] as const);
 overEach('%s: at 2 Mbit/s, a long frame arrives, and an urgent one passes it', async (scheme) => {
   const proxies = await ProxyProcess.start();
   const conditions = { bytesPerSecond: 250_000, delayMs: { min: 50, max: 50 } };
-  const tested = await underTest({}, (transport) => new LossyListening(transport, proxies, conditions), scheme);
+  const limits = { handshakeTimeoutMs: 60_000 };
+  const tested = await underTest({ limits }, (transport) => new LossyListening(transport, proxies, conditions), scheme);
   try {
     let arrived: number[] = [];
     const { address } = await tested.listener.listen(tested.address, {
@@ -51,7 +52,7 @@ overEach('%s: an address that was too far for the first dial gets more time at t
   const oneWayMs = scheme === 'quic' ? 1_000 : 750;
   const conditions = { delayMs: { min: oneWayMs, max: oneWayMs } };
   const limits = { handshakeTimeoutMs: 5_000 };
-  const tested = await underTest(limits, (transport) => new LossyListening(transport, proxies, conditions), scheme);
+  const tested = await underTest({ limits }, (transport) => new LossyListening(transport, proxies, conditions), scheme);
   try {
     const { address } = await tested.listener.listen(tested.address, {
       handshake: new TestHandshake('listener'),

@@ -13,7 +13,7 @@ async function underTest(dialler: Transport, listener: Transport, address: strin
   return {
     dialler,
     listener,
-    runtime: suiteRuntime,
+    runtime: suiteRuntime(),
     address,
     unreachable: await unreachableAddress(),
     silent: silent.address,

@@ -10,7 +10,7 @@ describe('the memory network in real time', () => {
     { describe, test },
     {
       create: async (limits) =>
-        underTest(new MemoryNetwork({ runtime: systemRuntime }), suiteRuntime, (work) => work, patientLimits(limits)),
+        underTest(new MemoryNetwork({ runtime: systemRuntime }), suiteRuntime(), (work) => work, patientLimits(limits)),
       supports: { ports: true },
     },
   );

@@ -4,6 +4,7 @@ import type { Connection, TransportEvent } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { type QuicTls, type QuicTransport, quicTransport } from '@flotilla/transport-quic';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { manualRuntime, until } from '../../../5-basics/runtime/test/real-io.js';
 import { PATIENT } from '../../quic-transport-ponyfill/test/patient-limits.js';
 import { ALPN } from '../src/address.js';
 import { makeCertificate, type TestCertificate } from './certificates.js';
@@ -63,12 +64,12 @@ async function listen({ transport }: Side): Promise<{ readonly address: string; 
   return { address, accepted };
 }
 
-async function dial({ transport }: Side, address: string): Promise<Connection> {
+async function dial({ transport }: Pick<Side, 'transport'>, address: string): Promise<Connection> {
   return attached(await transport.dial(address, { handshake: new TestHandshake('dialler') }));
 }
 
 /** The code of the error that a dial ends with; `none` where a request is answered. */
-async function codeOf(dialler: Side, address: string): Promise<string> {
+async function codeOf(dialler: Pick<Side, 'transport'>, address: string): Promise<string> {
   try {
     const connection = await dial(dialler, address);
     await connection.request(Uint8Array.of(1));
@@ -231,7 +232,8 @@ describe('mutual TLS on QUIC', () => {
     expect(() => server.transport.reloadTls({ ...tls, key: node.key })).toThrow();
     expect(await codeOf(dialler, address)).toBe('none');
     server.transport.reloadTls(tls);
-    expect(await eventually(dialler, address, 'Unauthorized')).toBe('Unauthorized');
+    await untilRefused(address);
+    expect(await codeOf(dialler, address)).toBe('Unauthorized');
     dialler.transport.reloadTls(tls);
     const after = await dial(dialler, address);
     expect(after.remote.tls?.spkiSha256).toEqual(identity(renewed, []).spkiSha256);
@@ -245,12 +247,13 @@ describe('mutual TLS on QUIC', () => {
   });
 });
 
-/** What dials end with once the listener has bound its port anew. */
-async function eventually(dialler: Side, address: string, wanted: string): Promise<string> {
-  for (let round = 0; ; round++) {
-    const code = await codeOf(dialler, address);
-    if (code === wanted || round === 50) return code;
-  }
+/**
+ * Waits until a listener has bound its port anew, and refuses the old certificate. On Deno, a dial that meets the
+ * change gets no answer. So these dials keep QUIC's connect timeout, and one that times out only means "not yet".
+ */
+async function untilRefused(address: string): Promise<void> {
+  await using transport = quicTransport({ runtime: manualRuntime(), tls: tlsOf(node) });
+  await until(async () => (await codeOf({ transport }, address)) === 'Unauthorized');
 }
 
 function identity(

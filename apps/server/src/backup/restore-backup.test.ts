@@ -10,9 +10,9 @@ import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import { restoreBackup, type RestoreBackupOptions, type Restored } from '@flotilla/node/internal/server';
 import { DIRECTORY_KEYSPACE, keyspacePrefix, namedKeyspace, writeStoredPair } from '@flotilla/protocol/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { manualRuntime } from '../../../../packages/5-basics/runtime/test/real-io.js';
 import { openStoppedStorage } from '../commands/recover.js';
 import { AtomicFile } from '../files/atomic-file.js';
 import { openBackupOutput } from './backup-output.js';
@@ -62,7 +62,7 @@ function backupOf(keys: Readonly<Record<string, number | undefined>>): Uint8Arra
 async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions> = {}, now = NOW): Promise<Restored> {
   const file = join(folder, 'backup');
   await writeFile(file, bytes);
-  const runtime = { randomBytes: (length: number) => systemRuntime.randomBytes(length), wallClock: () => now };
+  const runtime = { ...manualRuntime(), wallClock: () => now };
   const dataFolder = join(folder, 'new', 'data');
   return await restoreBackup({
     source: file,
@@ -78,7 +78,9 @@ async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions>
 async function recovered(dataFolder: string): Promise<KvStore> {
   await using storage = await openStoppedStorage(dataFolder);
   const groups = groupsWithSessions();
-  await (await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine })).recover();
+  await (
+    await ClusterRecovery.open({ storage, runtime: manualRuntime(), stateMachine: groups.stateMachine })
+  ).recover();
   return groups.machine(1)!.store;
 }
 

@@ -9,7 +9,9 @@ import { defineMachine } from '@flotilla/machine';
 import { timerIdOf } from '@flotilla/machine-format/internal';
 import { headKeyOf } from '@flotilla/protocol/internal';
 import { LocalCluster } from '@flotilla/testing';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { steppedRuntime } from '../../../../packages/5-basics/runtime/test/stepped-runtime.js';
+import { until } from '../../../../packages/5-basics/runtime/test/real-io.js';
 import { restoreInstance } from './restore-instance.js';
 import { checkScope, planKeys, restoreKeys, savedKeys } from './restore-keys.js';
 import { savedInstance } from './saved-instance.js';
@@ -35,7 +37,7 @@ const note = defineMachine({
   queries: { summary: ({ label, text, heard }) => ({ label, length: text.length, heard }) },
   effects: {
     async wait(name: string) {
-      await vi.waitUntil(() => released.has(name), { timeout: 30_000, interval: 5 });
+      await until(() => released.has(name));
       return name;
     },
   },
@@ -44,12 +46,15 @@ const note = defineMachine({
 
 let cluster: Awaited<ReturnType<typeof start>>;
 let client: FlotillaClient;
-const start = () => LocalCluster.start({ machines: { note }, config: { numGroups: 2 } });
+const runtime = steppedRuntime();
+const start = () => LocalCluster.start({ machines: { note }, runtime, config: { numGroups: 2 } });
 beforeAll(async () => {
   cluster = await start();
   ({ client } = cluster);
 });
-afterAll(() => cluster.stop());
+// A restore compares the deadlines of keys with the time of its own computer.
+beforeEach(() => void vi.spyOn(Date, 'now').mockImplementation(runtime.wallClock));
+afterAll(() => cluster.stop().finally(() => runtime[Symbol.asyncDispose]()));
 
 async function backUp(): Promise<SavedPairs> {
   const folder = await temporaryFolder();
@@ -119,7 +124,9 @@ test('a dropped keyspace comes back by its name, without leased and expired keys
     const backup = await backUp();
     await client.keyspaces.drop('shöp');
     const later = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * HOUR_MS);
-    const { run, skipped } = await plan(backup, '', { keyspace: 'shöp' }).finally(() => later.mockRestore());
+    const { run, skipped } = await plan(backup, '', { keyspace: 'shöp' }).finally(() =>
+      later.mockImplementation(runtime.wallClock),
+    );
     await run();
     expect(skipped).toEqual({ leased: 1, expired: 1, reserved: 0 });
     expect((await plan(backup, '', { keyspace: 'unknown' })).changes).toEqual([]);
@@ -170,7 +177,7 @@ test('timers wait again or are set aside, and only the effects of the backup rea
   const backup = await backUp();
   await Promise.all([instance.plan(5 * HOUR_MS, 3), instance.order('later')]);
   released.add('ends');
-  await vi.waitUntil(async () => (await instance.summary()).heard.length === 1);
+  await until(async () => (await instance.summary()).heard.length === 1);
 
   const headKey = headKeyOf('busy', 'note');
   const saved = (await savedInstance(backup, headKey))!;

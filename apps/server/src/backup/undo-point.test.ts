@@ -2,14 +2,16 @@ import { execFileSync } from 'node:child_process';
 import { FlotillaError } from '@flotilla/errors';
 import { LocalCluster } from '@flotilla/testing';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { steppedRuntime } from '../../../../packages/5-basics/runtime/test/stepped-runtime.js';
 import { keyWords, prepareUndo, undoCommand } from './undo-point.js';
 
 const POINT = { to: '/my backups', cluster: 'c1', time: '2027-01-03T14:04:00.123Z', timeMs: 1, isComplete: true };
 const OPTIONS = { timeoutMs: 1_000, point: true };
 const { signal } = new AbortController();
 
-const cluster = await LocalCluster.start({ nodes: 1 });
-afterAll(() => cluster.stop());
+const runtime = steppedRuntime();
+const cluster = await LocalCluster.start({ nodes: 1, runtime });
+afterAll(() => cluster.stop().finally(() => runtime[Symbol.asyncDispose]()));
 
 function clientWith(backups: object | undefined, backupNow: () => Promise<unknown>) {
   vi.spyOn(cluster.client.admin, 'statuses').mockResolvedValue([{ reachable: true, report: { backups } }] as never);

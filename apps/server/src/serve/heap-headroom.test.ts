@@ -1,7 +1,7 @@
 import v8 from 'node:v8';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { manualRuntime } from '../../../../packages/5-basics/runtime/test/real-io.js';
 import { growthPercent, keepHeapHeadroom } from './heap-headroom.js';
 
 const MIB = 1_048_576;
@@ -27,7 +27,7 @@ async function flagsFor(steps: number[]): Promise<string[]> {
   const world = new VirtualWorld();
   const timers = world.createRuntime();
   const setTimer = (ms: number, callback: () => void) => timers.setTimer(ms, callback);
-  const kept = keepHeapHeadroom({ ...systemRuntime, memory: () => LARGE, setTimer }, () => data(steps.shift() ?? 0));
+  const kept = keepHeapHeadroom({ ...manualRuntime(), memory: () => LARGE, setTimer }, () => data(steps.shift() ?? 0));
   await world.advance(1_000 * steps.length);
   kept[Symbol.dispose]();
   await world.advance(5_000);

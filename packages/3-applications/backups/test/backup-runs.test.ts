@@ -1,9 +1,9 @@
 // The runs of one writer on a cluster in this process, with a store in memory and a wall clock that jumps.
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { LocalCluster } from '@flotilla/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { archivedObject, type BackupSettings, listPoints, type ObjectStore, OUTPUT_LIMITS } from '../src/internal.js';
 import type { BackupNotes } from '../src/schedule/backup-notes.js';
 import { HeldRecord, lockForWriting, readState } from '../src/schedule/backup-record.js';
@@ -24,22 +24,23 @@ interface WriterOptions extends Partial<BackupSettings> {
 }
 
 async function scene() {
-  const cluster = await LocalCluster.start({ nodes: 1, config: { numGroups: 1 } });
-  onTestFinished(() => cluster.stop());
+  const stepped = steppedRuntime();
+  const cluster = await LocalCluster.start({ nodes: 1, runtime: stepped, config: { numGroups: 1 } });
+  onTestFinished(() => cluster.stop().finally(() => stepped[Symbol.asyncDispose]()));
   const { client } = cluster;
   await client.put('a', 'first');
   const lock = await lockForWriting(client, signal);
   const { place, objects, addIndex, seriesAt } = memoryPlace();
   const [events, clock] = [[] as string[], { shiftMs: 0, skipsNextWait: false }];
   const runtime: Runtime = {
-    ...systemRuntime,
+    ...stepped,
     setTimer(ms, callback) {
-      const timer = systemRuntime.setTimer(clock.skipsNextWait ? 0 : ms, callback);
+      const timer = stepped.setTimer(clock.skipsNextWait ? 0 : ms, callback);
       clock.skipsNextWait = false;
       return timer;
     },
-    now: () => systemRuntime.now() + clock.shiftMs,
-    wallClock: () => systemRuntime.wallClock() + clock.shiftMs,
+    now: () => stepped.now() + clock.shiftMs,
+    wallClock: () => stepped.wallClock() + clock.shiftMs,
   };
   const statuses = client.admin.statuses.bind(client.admin);
   const asked = vi.spyOn(client.admin, 'statuses');

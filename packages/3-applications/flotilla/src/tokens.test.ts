@@ -1,9 +1,11 @@
 import { LocalCluster } from '@flotilla/testing';
 import { expect, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { createTokenKey, signToken } from './tokens.js';
 
 test('a signed token has its grants in a LocalCluster, until its key is removed', async () => {
-  await using cluster = await LocalCluster.start({ nodes: 1 });
+  await using runtime = steppedRuntime();
+  await using cluster = await LocalCluster.start({ nodes: 1, runtime });
   const { privateKey, publicKey } = await createTokenKey();
   const { tokens } = cluster.client.admin;
   await tokens.addKey(publicKey);

@@ -2,6 +2,7 @@
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { createTokenKey, defineMachine, type FlotillaError, type Live, signToken } from '../src/index.js';
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
@@ -203,7 +204,8 @@ test('a follower gets each result that differs: before a tenant exists, through 
 
 test('a followed query that reads its caller runs for each caller, and a token needs its grant', async () => {
   // Tokens are checked with Web Crypto, for which virtual time does not wait.
-  await using cluster = await LocalCluster.start({ machines, nodes: 1, config: { numGroups: 1 } });
+  await using runtime = steppedRuntime();
+  await using cluster = await LocalCluster.start({ machines, runtime, nodes: 1, config: { numGroups: 1 } });
   const { privateKey, publicKey } = await createTokenKey();
   await cluster.client.admin.tokens.addKey(publicKey);
   const grants = [{ machine: 'team', prefix: '', queries: ['texts', 'own'] }];

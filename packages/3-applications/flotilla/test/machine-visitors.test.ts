@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { afterAll, expect, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { httpApi } from '../src/http.js';
 import { defineMachine, type FlotillaError } from '../src/index.js';
 import { LocalCluster } from '../src/testing.js';
@@ -40,8 +41,14 @@ const disturbed = defineMachine({
   },
 });
 
-const cluster = await LocalCluster.start({ nodes: 1, config: { numGroups: 1 }, machines: { hall, disturbed } });
-afterAll(() => cluster.stop());
+const runtime = steppedRuntime();
+const cluster = await LocalCluster.start({
+  nodes: 1,
+  runtime,
+  config: { numGroups: 1 },
+  machines: { hall, disturbed },
+});
+afterAll(() => cluster.stop().finally(() => runtime[Symbol.asyncDispose]()));
 const { privateKey, publicKey } = await createTokenKey();
 await cluster.client.admin.tokens.addKey(publicKey);
 

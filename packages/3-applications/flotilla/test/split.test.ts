@@ -1,8 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, onTestFinished, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
+import { until } from '../../../5-basics/runtime/test/real-io.js';
 import {
   ClusterNode,
   type Command,
@@ -62,16 +63,18 @@ class Keys implements StateMachine {
 test('a group splits if its state machine is wrapped in the SessionStateMachine of flotilla', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'flotilla-split-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  await using runtime = steppedRuntime();
   await using node = await ClusterNode.start({
     config: { listen: ['mem://a:1'], seeds: ['mem://a:1'], numGroups: 1 },
-    transports: [new MemoryNetwork({ runtime: systemRuntime }).transport('a')],
+    transports: [new MemoryNetwork({ runtime }).transport('a')],
+    runtime,
     storage: await openNodeStorage({ folder }),
     stateMachine: () => new SessionStateMachine(new Keys()),
   });
   await node.whenReady();
   const append = async (key: string): Promise<string> => {
     const vshard = vshardOfKey(key);
-    await expect.poll(() => node.leaderForVshard(vshard), { timeout: 60_000 }).toBe(node.nodeId);
+    await until(() => node.leaderForVshard(vshard) === node.nodeId);
     const { result } = await node.proposeToVshard(
       vshard,
       encodeSessionEnvelope({ kind: 'bare', command: encode(key) }),
@@ -81,7 +84,7 @@ test('a group splits if its state machine is wrapped in the SessionStateMachine 
   await append('{a}1');
   expect(await append('{b}1')).toBe('{a}1 {b}1');
 
-  await expect.poll(() => node.mayUse(2), { timeout: 60_000 }).toBe(true);
+  await until(() => node.mayUse(2));
   await node.split(1, { vshards: [vshardOfKey('b')] });
 
   expect([await append('{a}2'), await append('{b}2')]).toEqual(['{a}1 {a}2', '{b}1 {b}2']);

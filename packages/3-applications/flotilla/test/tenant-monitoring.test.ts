@@ -1,8 +1,10 @@
 import type { ClusterEvent } from '@flotilla/cluster';
 import { expect, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
 
+const clock = { aheadMs: 0 };
 const shop = defineDatabase({
   migrations: ['CREATE TABLE orders (item TEXT)'],
   commands: {
@@ -13,14 +15,16 @@ const shop = defineDatabase({
   queries: {
     count: (db: Database) => db.prepare('SELECT 1 FROM orders').all().length,
     slow() {
-      for (const until = performance.now() + 1_100; performance.now() < until;);
+      clock.aheadMs += 1_100;
     },
   },
 });
 
 test('the calls of a database are counted, and its slow calls, errors and removals are logged', async () => {
   const events: ClusterEvent[] = [];
+  await using stepped = steppedRuntime();
   await using cluster = await LocalCluster.start({
+    runtime: { ...stepped, now: () => stepped.now() + clock.aheadMs },
     machines: { shop },
     nodes: 1,
     onEvent: (_, event) => {

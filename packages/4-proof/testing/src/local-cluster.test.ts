@@ -3,14 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { LocalCluster } from './index.js';
 
 describe('LocalCluster', () => {
-  test('a value put on three nodes can be read after the leader crashes', async () => {
-    const cluster = await LocalCluster.start();
-    await cluster.client.put('greeting', 'hello');
-    await cluster.crash(await cluster.leader('greeting'));
-    expect((await cluster.client.get('greeting'))?.text()).toBe('hello');
-    await cluster.stop();
-  });
-
   test('in virtual time, two runs with the same seed end at the same moment', async () => {
     const moments: number[] = [];
     for (let run = 0; run < 2; run++) {

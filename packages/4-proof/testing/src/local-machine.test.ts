@@ -2,6 +2,7 @@ import type { StateMachine } from '@flotilla/cluster';
 import { defineMachine } from '@flotilla/machine';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
+import { steppedRuntime } from '../../../5-basics/runtime/test/stepped-runtime.js';
 import { LocalCluster } from './index.js';
 
 const counter = defineMachine({
@@ -66,7 +67,8 @@ test('restart gives a node other code, which it keeps, and which new nodes get',
   }));
 
 test('a cluster without a machine has no instances, and a definition must come from defineMachine', async () => {
-  await using cluster = await LocalCluster.start({ nodes: 1 });
+  await using runtime = steppedRuntime();
+  await using cluster = await LocalCluster.start({ nodes: 1, runtime });
   expect(() => cluster.of('a')).toThrow('this cluster has no instances');
   await expect(LocalCluster.start({ machine: {} as typeof counter })).rejects.toThrow('the result of defineMachine');
 });

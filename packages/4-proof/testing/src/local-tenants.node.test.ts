@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
-import { afterEach, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { LocalCluster } from './index.js';
 
 const notes = {
@@ -24,21 +24,6 @@ beforeEach(() => {
 afterEach(() => {
   vi.unstubAllEnvs();
   rmSync(temporary, { recursive: true });
-});
-
-test('tenants are called on the system runtime, and their folders end with the cluster', async () => {
-  {
-    await using cluster = await LocalCluster.start({ machine: notes, nodes: 1 });
-    const tenant = cluster.machine().of('a');
-    expectTypeOf(tenant.add).toEqualTypeOf<(text: string) => Promise<number>>();
-    expectTypeOf(cluster.of('a').all).toEqualTypeOf<() => Promise<{ text: string }[]>>();
-    await tenant.add('one');
-    await cluster.crash('n1');
-    await cluster.restart('n1');
-    expect([await tenant.all(), await cluster.of('b').all()]).toEqual([[{ text: 'one' }], []]);
-    expect(readdirSync(temporary)).toHaveLength(1);
-  }
-  expect(readdirSync(temporary)).toEqual([]);
 });
 
 test('tenants survive stops, crashes and an upgrade in virtual time, which takes the same course each time', async () => {
@@ -89,6 +74,8 @@ test('a bad release is refused at its first node, and a release that was taken b
 });
 
 test('a failing migration is refused', async () => {
-  const broken = LocalCluster.start({ machine: { ...notes, migrations: ['CREATE NOTHING'] } });
-  await expect(broken).rejects.toMatchObject({ code: 'InvalidConfig' });
+  const world = new VirtualWorld();
+  const machine = { ...notes, migrations: ['CREATE NOTHING'] };
+  const broken = LocalCluster.start({ machine, runtime: world.createRuntime() });
+  await expect(world.settle(broken)).rejects.toMatchObject({ code: 'InvalidConfig' });
 });

@@ -9,9 +9,9 @@ import {
   type StoredPair,
   toOneByteString,
 } from '@flotilla/protocol/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { memoryPlace, signal } from '../../test/memory-place.js';
 import { bundlePrefix, rangePrefix } from '../format/entries.js';
 import { encodePairs } from '../format/range-patch.js';
@@ -70,7 +70,7 @@ function scene(packBytes = OUTPUT_LIMITS.packBytes) {
       sorted = [...pairs].toSorted(([one], [other]) => (one < other ? -1 : 1));
       const numbers = { claim: async () => ({ number: ++number, token: '0'.repeat(16) }), confirm: async () => {} };
       const limits = { ...OUTPUT_LIMITS, packBytes };
-      const output = new RunOutput(open, { numbers, limits, runtime: systemRuntime, signal });
+      const output = new RunOutput(open, { numbers, limits, runtime: manualRuntime(), signal });
       const pass = { source: { page }, output, signal, mayPatch, knownKeys: open.entries.keysByPrefix('rcb') };
       await copyGroup(pass as unknown as Pass, { group: 1, revision, splits: 0 });
       index = (await output.writeIndex('partial', 0, undefined)).name;

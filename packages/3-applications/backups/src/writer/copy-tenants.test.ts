@@ -1,7 +1,7 @@
 import { crc32c } from '@flotilla/bytes';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { type GroupOfMoment, PAGE_BYTES, type TenantRecord, termOfSum } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { hashesOfPages } from '../../../tenants/src/backup/page-hashes.js';
 import { memoryPlace, signal } from '../../test/memory-place.js';
 import { chunkSize, COPY, copyPrefix, SEGMENT, segmentKey, segmentsOf } from '../format/entries.js';
@@ -25,7 +25,7 @@ function recordOf(file: Uint8Array): TenantRecord {
 function scene() {
   const { place, objects, seriesAt } = memoryPlace();
   const open = new OpenSeries(seriesAt(1));
-  const output = new RunOutput(open, { numbers, limits: OUTPUT_LIMITS, runtime: systemRuntime, signal });
+  const output = new RunOutput(open, { numbers, limits: OUTPUT_LIMITS, runtime: manualRuntime(), signal });
   /**
    * Resolves to the number of pages that have travelled. @param replicas What each member has in the place of the file
    */

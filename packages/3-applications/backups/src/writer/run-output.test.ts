@@ -1,5 +1,5 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, test, vi } from 'vitest';
+import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import { memoryPlace, signal } from '../../test/memory-place.js';
 import { OpenSeries } from './open-series.js';
 import { OUTPUT_LIMITS, RunOutput } from './run-output.js';
@@ -10,7 +10,7 @@ test('after an index has failed, no later one is written, since it could name th
   const output = new RunOutput(new OpenSeries(seriesAt(1)), {
     numbers,
     limits: OUTPUT_LIMITS,
-    runtime: systemRuntime,
+    runtime: manualRuntime(),
     signal,
   });
   const failure = new Error('the store is away');

@@ -27,7 +27,7 @@ const CHOICES = {
 export type Row = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] };
 
 /** Release 0.10 failed these deploys. Each needs more than two choices to go wrong. */
-const REGRESSIONS: readonly Partial<Row>[] = [
+export const REGRESSIONS: readonly Partial<Row>[] = [
   {
     edit: 'a property that the command reads',
     column: 'no new column',

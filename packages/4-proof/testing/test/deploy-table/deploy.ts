@@ -7,12 +7,12 @@ import type { Tenants } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import type { LocalCode } from '../../src/local-code.js';
 import type { LocalNode } from '../../src/local-node.js';
 import { buildRelease, type Payment, type Shop } from './application.js';
 import { Members } from './members.js';
-import { hasNewValue, type Row, rowsWithEachPair } from './rows.js';
+import { hasNewValue, type Row } from './rows.js';
 
 /** In virtual ms. */
 const TIMES = { pause: 5_000, row: 600_000 };
@@ -91,10 +91,10 @@ async function deploy(row: Row, runtime: Runtime, earlier: LocalCode, later: Loc
   }
 }
 
-test.for(rowsWithEachPair().map((row) => [Object.values(row).join(', '), row] as const))('%s', async ([, row]) => {
+export async function deployAndTakeBack(row: Row): Promise<void> {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'deploy-table-')));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const [earlier, later] = [await buildRelease(root, row, 'earlier'), await buildRelease(root, row, 'later')];
   const world = new VirtualWorld({ seed: 1 });
   await world.settle(deploy(row, world.createRuntime(), earlier, later), { deadlineMs: TIMES.row });
-});
+}

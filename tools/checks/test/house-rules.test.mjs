@@ -1,5 +1,5 @@
 // Our own rules, which the type checker and the linter cannot check.
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { sourceFiles } from '../src/git.mjs';
 import { read, root } from '../src/workspace.mjs';
@@ -60,6 +60,53 @@ test.each([
   ['mocks a module, which its worker may have loaded for another file', /\bvi\.(mock|doMock)\(/],
 ])('no test %s', (_, pattern) => {
   expect(placesOf(pattern, everything)).toEqual([]);
+});
+
+const isFastTest = (path) =>
+  /^(packages|apps|tools)\/(.*\/)?(src|test|vitest)\/.*\.test\.ts$/.test(path) && !/\.(slow|deno|browser)\./.test(path);
+
+/** The fast tests, and the helpers in `test/` folders that they import, directly or not. */
+const fastTestFiles = new Set(sources.filter(isFastTest));
+for (const path of fastTestFiles) {
+  for (const [, name] of read(path).matchAll(/\bfrom '(\.[^']+)\.[jt]s';$/gm)) {
+    const helper = posix.join(path, '..', `${name}.ts`);
+    if (helper.includes('/test/') && sources.includes(helper)) fastTestFiles.add(helper);
+  }
+}
+
+/** What makes a verdict depend on the computer's speed. CONTRIBUTING.md says what to use instead. */
+const REAL_TIME = [
+  [
+    'sleeps or sets a real timer',
+    /\b(setTimeout|setInterval|AbortSignal\.timeout|Atomics\.wait)\(|'node:timers\/promises'/,
+  ],
+  ['measures elapsed time', /\bperformance\.now\(|\bprocess\.hrtime\b|\bDate\.now\(\) (- [a-z]|[<>])/],
+  ['uses the system runtime', /\b(system|basic)Runtime\b/],
+  [
+    'waits with a deadline of its own',
+    /\bvi\.wait(For|Until)\(|(\bexpect|^\s*)\.poll\(|\b(until|within|sleep)\b.* from '@flotilla\/fleet'/,
+  ],
+];
+
+/** The files that may match `REAL_TIME`, and why. */
+const MAY_USE_REAL_TIME = {
+  'packages/5-basics/runtime/test/real-io.ts': 'it is what the other tests use instead',
+  'packages/4-proof/simulator/src/machines/outside-reads.test.ts': 'it checks that a read of the clock is reported',
+};
+
+const fastTestLines = (isExcepted) =>
+  linesOf([...fastTestFiles].filter((path) => path in MAY_USE_REAL_TIME === isExcepted)).filter(
+    ({ text }) => !/^\s*(\*|\/\/|\/\*)/.test(text),
+  );
+
+test.each(REAL_TIME)('no fast test %s', (_, pattern) => {
+  expect(placesOf(pattern, fastTestLines(false))).toEqual([]);
+});
+
+test('each file that may use real time still does', () => {
+  const places = REAL_TIME.flatMap(([, pattern]) => placesOf(pattern, fastTestLines(true)));
+  const using = new Set(places.map((place) => place.split(':')[0]));
+  expect(Object.keys(MAY_USE_REAL_TIME).filter((path) => !using.has(path))).toEqual([]);
 });
 
 // The formatter wraps code, but no comments. A row of a table cannot be wrapped.

@@ -1,6 +1,6 @@
 import { check, checkOptions, FUNCTION, invalidConfig, PATH, record, WHOLE } from '@flotilla/errors/internal';
 import type { DatabaseCode } from './database-api.js';
-import { type Migration, type PathParser, readMigrations } from './migrations/migration-files.js';
+import { type Migration, type PathParser, readMigrations } from './schema-changes/migration-files.js';
 
 /** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
 export async function migrationsOf(definition: DatabaseCode, parsePath?: PathParser): Promise<readonly Migration[]> {

@@ -34,13 +34,13 @@ export type {
   StatementOptions,
 } from './database-api.js';
 export { checkDistinctNames, checkFunctions, migrationsOf } from './database-code.js';
-export { brokenReferences, checkDrop, checkNoWorse } from './migrations/foreign-keys.js';
-export { checkHistory } from './migrations/history-guard.js';
-export { type Migration, migrationOf, readMigrations } from './migrations/migration-files.js';
-export { baselineTooHigh, runElsewhere } from './migrations/foreign-histories.js';
-export { historyInFile } from './migrations/history-in-file.js';
-export { upPartOf } from './migrations/up-part.js';
-export { actionOf, type Step, stepsOf, switchesKeysOff } from './migrations/migration-steps.js';
+export { brokenReferences, checkDrop, checkNoWorse } from './schema-changes/foreign-keys.js';
+export { checkHistory } from './schema-changes/history-guard.js';
+export { type Migration, migrationOf, readMigrations } from './schema-changes/migration-files.js';
+export { baselineTooHigh, runElsewhere } from './schema-changes/foreign-histories.js';
+export { historyInFile } from './schema-changes/history-in-file.js';
+export { upPartOf } from './schema-changes/up-part.js';
+export { actionOf, type Step, stepsOf, switchesKeysOff } from './schema-changes/migration-steps.js';
 export {
   argumentsOf,
   type Bindings,

@@ -15,7 +15,7 @@ import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
 import { openScaleFor, openTenantsMax, shareOfThreads, threadCountsFor } from './member-limits.js';
-import { historyInFile } from './migrations/history-in-file.js';
+import { historyInFile } from './schema-changes/history-in-file.js';
 import { differsInOrder } from './running/empty-database.js';
 import { TimeSlices } from './running/time-slices.js';
 import { checkTriggers } from './running/lost-triggers.js';

@@ -1,6 +1,6 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import { checkDistinctNames, migrationsOf } from './database-code.js';
-import type { Migration, PathParser } from './migrations/migration-files.js';
+import type { Migration, PathParser } from './schema-changes/migration-files.js';
 import type { DatabaseCode } from './database-api.js';
 import { migratedInMemory } from './running/empty-database.js';
 import type { TenantFunctions } from './running/tenant-calls.js';

@@ -3,7 +3,7 @@ import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { checkTenantKey, PAGE_BYTES, RECURSION_MS, type SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from './connection/plain-connection.js';
-import type { Migration } from './migrations/migration-files.js';
+import type { Migration } from './schema-changes/migration-files.js';
 import { migratedInMemory } from './running/empty-database.js';
 import {
   outcomeWhenFull,

@@ -5,7 +5,7 @@ import { type RunSpec, writePages } from '@flotilla/tenants/internal';
 import { expect } from 'vitest';
 import { manualRuntime } from '../../../5-basics/runtime/test/real-io.js';
 import type { Database } from '../src/database-api.js';
-import { migrationOf } from '../src/migrations/migration-files.js';
+import { migrationOf } from '../src/schema-changes/migration-files.js';
 import { TenantEngine } from '../src/running/tenant-engine.js';
 
 /** Each statement's rows or error. The last one may fail the whole command. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { migrationOf } from '../migrations/migration-files.js';
+import { migrationOf } from '../schema-changes/migration-files.js';
 import { checkTriggers } from './lost-triggers.js';
 import { TenantMigrations } from './tenant-migrations.js';
 

@@ -1,6 +1,6 @@
 import { excerptOf, type RunMigration } from '@flotilla/tenants/internal';
 import type { Database } from '../database-api.js';
-import { identityOf } from '../migrations/migration-identities.js';
+import { identityOf } from '../schema-changes/migration-identities.js';
 
 /** See `historyOfTenant`. */
 export function readHistory(db: Database): RunMigration[] {

@@ -1,7 +1,7 @@
 import { SCHEMAS_DIFFER } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
-import { migrationOf } from '../migrations/migration-files.js';
-import { identityOf } from '../migrations/migration-identities.js';
+import { migrationOf } from '../schema-changes/migration-files.js';
+import { identityOf } from '../schema-changes/migration-identities.js';
 import { migratedInMemory } from './empty-database.js';
 import { migrateAndCompare } from './schema-comparison.js';
 import { TenantMigrations } from './tenant-migrations.js';

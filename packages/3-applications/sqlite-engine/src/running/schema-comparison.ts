@@ -9,8 +9,8 @@ import {
   tenantName,
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
-import { identityOf } from '../migrations/migration-identities.js';
-import { type SchemaPart, type SchemaParts, schemaPartsOf } from '../migrations/schema-parts.js';
+import { identityOf } from '../schema-changes/migration-identities.js';
+import { type SchemaPart, type SchemaParts, schemaPartsOf } from '../schema-changes/schema-parts.js';
 import { migratedInMemory } from './empty-database.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 

@@ -4,7 +4,7 @@ import { RECURSION_MS, type RunSpec } from '@flotilla/tenants/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { manualRuntime } from '../../../../5-basics/runtime/test/real-io.js';
 import type { Database } from '../database-api.js';
-import { migrationOf } from '../migrations/migration-files.js';
+import { migrationOf } from '../schema-changes/migration-files.js';
 import { TimeSlices } from './time-slices.js';
 import { TenantEngine } from './tenant-engine.js';
 

@@ -3,7 +3,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type FileShape, type LoadSpec, type RunSpec, tenantName, type VacuumSpec } from '@flotilla/tenants/internal';
-import type { Migration } from '../migrations/migration-files.js';
+import type { Migration } from '../schema-changes/migration-files.js';
 import type { TenantConnection } from '../connection/tenant-connection.js';
 import { migratedInMemory } from './empty-database.js';
 import { type EngineRun, NO_CHANGE, runOf } from './engine-run.js';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { migrationOf } from '../migrations/migration-files.js';
-import { identityOf } from '../migrations/migration-identities.js';
+import { migrationOf } from '../schema-changes/migration-files.js';
+import { identityOf } from '../schema-changes/migration-identities.js';
 import { migratedInMemory } from './empty-database.js';
 import { TenantMigrations } from './tenant-migrations.js';
 

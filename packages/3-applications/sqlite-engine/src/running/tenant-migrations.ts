@@ -10,12 +10,12 @@ import {
   type MigrationScript,
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
-import { baselineTooHigh, runElsewhere } from '../migrations/foreign-histories.js';
-import { brokenReferences, checkDrop, checkNoWorse } from '../migrations/foreign-keys.js';
-import { checkHistory } from '../migrations/history-guard.js';
-import type { Migration } from '../migrations/migration-files.js';
-import { identityOf, listOf } from '../migrations/migration-identities.js';
-import { actionOf, type Step, stepsOf, switchesKeysOff } from '../migrations/migration-steps.js';
+import { baselineTooHigh, runElsewhere } from '../schema-changes/foreign-histories.js';
+import { brokenReferences, checkDrop, checkNoWorse } from '../schema-changes/foreign-keys.js';
+import { checkHistory } from '../schema-changes/history-guard.js';
+import type { Migration } from '../schema-changes/migration-files.js';
+import { identityOf, listOf } from '../schema-changes/migration-identities.js';
+import { actionOf, type Step, stepsOf, switchesKeysOff } from '../schema-changes/migration-steps.js';
 import { CREATE_HISTORY } from '../sql/refusals.js';
 import { limitRefusal } from '../sql/limited-writes.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../sql/statement-kind.js';

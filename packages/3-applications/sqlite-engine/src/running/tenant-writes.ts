@@ -1,7 +1,7 @@
 import type { ActionRecorder } from '@flotilla/machine/internal';
 import { isBytes } from '@flotilla/errors/internal';
 import type { CommandWrites, Executed } from '../commands/call-statements.js';
-import { checkHistory } from '../migrations/history-guard.js';
+import { checkHistory } from '../schema-changes/history-guard.js';
 import { bytecodeOf } from '../connection/bytecode.js';
 import { configure } from '../connection/node-sqlite.js';
 import type { Compiled, PlainConnection } from '../connection/plain-connection.js';

@@ -5,7 +5,7 @@ import { sourceFiles } from '../src/git.mjs';
 import { read, root } from '../src/workspace.mjs';
 
 const files = sourceFiles()
-  .filter((path) => !/\.(png|lock|bin)$/.test(path))
+  .filter((path) => !/\.(png|lock|bin|gz)$/.test(path))
   .filter((path) => join(root, path) !== import.meta.filename);
 const sources = files.filter((path) => /^(packages|apps|tools|examples)\/.*(?<!\.d)\.(tsx?|mjs)$/.test(path));
 

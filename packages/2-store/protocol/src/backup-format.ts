@@ -86,28 +86,32 @@ export function preambleChecksum(preamble: Uint8Array): number {
 }
 
 /** The content of a block of kind `Cluster`. */
-export const HEAD: Codec<BackupHead> = refine(
-  struct<Omit<BackupHead, 'hasTenants' | 'hasDatabases'>>({
-    clusterId: hex(CLUSTER_ID_BYTES),
-    time: varint,
-    software: utf8(TEXT_BYTES_MAX),
-    replicationFactor: varint,
-    groups: list(varint),
-    vshards: list(varint),
-    keyspaces: trailing(KEYSPACE_MOVES),
-  }),
-  ({ groups, vshards, keyspaces = [] }) => {
-    const isAscending = groups.every((group, at) => group > (groups[at - 1] ?? 0));
-    if (groups.length === 0 || !isAscending) return 'groups do not ascend from 1';
-    if (keyspaces.some(({ child }) => !groups.includes(child)))
-      return 'keyspaces have moved to a group that is missing';
-    const isComplete = vshards.length === VSHARD_COUNT && vshards.every((group) => groups.includes(group));
-    return isComplete ? undefined : `not every one of the ${VSHARD_COUNT} vShards has a group`;
-  },
-);
+export const HEAD: Codec<BackupHead> = /* @__PURE__ */ (() =>
+  refine(
+    struct<Omit<BackupHead, 'hasTenants' | 'hasDatabases'>>({
+      clusterId: hex(CLUSTER_ID_BYTES),
+      time: varint,
+      software: utf8(TEXT_BYTES_MAX),
+      replicationFactor: varint,
+      groups: list(varint),
+      vshards: list(varint),
+      keyspaces: trailing(KEYSPACE_MOVES),
+    }),
+    ({ groups, vshards, keyspaces = [] }) => {
+      const isAscending = groups.every((group, at) => group > (groups[at - 1] ?? 0));
+      if (groups.length === 0 || !isAscending) return 'groups do not ascend from 1';
+      if (keyspaces.some(({ child }) => !groups.includes(child)))
+        return 'keyspaces have moved to a group that is missing';
+      const isComplete = vshards.length === VSHARD_COUNT && vshards.every((group) => groups.includes(group));
+      return isComplete ? undefined : `not every one of the ${VSHARD_COUNT} vShards has a group`;
+    },
+  ))();
 
 /** The content of a block of kind `Group`. */
-export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ group: varint, revision: varint });
+export const GROUP_START: Codec<{ group: number; revision: number }> = /* @__PURE__ */ struct({
+  group: varint,
+  revision: varint,
+});
 
 /**
  * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
@@ -117,7 +121,7 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ 
 export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment' | 'tenants';
 
 /** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty, and do not read it. */
-export const GROUP_END: Codec<Exactness> = oneOf('exactness', [
+export const GROUP_END: Codec<Exactness> = /* @__PURE__ */ oneOf('exactness', [
   'older-program',
   'exact',
   'stale',

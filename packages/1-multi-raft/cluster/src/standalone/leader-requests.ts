@@ -19,12 +19,13 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const MISSING_SHOWN_MAX = 4;
 
 /** A command that a member forwards to the leader of its group; answered once it is applied there. */
-export const PROPOSE_TO_GROUP: RequestKind<{ readonly group: number; readonly command: Uint8Array }, Proposed> = {
-  id: RequestId.ProposeToGroup,
-  name: 'propose to a group',
-  question: struct({ group: varint, command: blob() }),
-  answer: struct({ group: varint, index: varint, term: varint, result: blob() }),
-};
+export const PROPOSE_TO_GROUP: RequestKind<{ readonly group: number; readonly command: Uint8Array }, Proposed> =
+  /* @__PURE__ */ (() => ({
+    id: RequestId.ProposeToGroup,
+    name: 'propose to a group',
+    question: struct({ group: varint, command: blob() }),
+    answer: struct({ group: varint, index: varint, term: varint, result: blob() }),
+  }))();
 
 /** Proposals and reads on any member: they wait for the group's leader, go to it, and are retried through elections. */
 export class LeaderRequests {

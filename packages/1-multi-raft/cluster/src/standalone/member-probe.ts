@@ -19,13 +19,13 @@ interface RosterAnswer {
 }
 
 /** Asks a member for its roster. Another member sends its own along. */
-export const EXCHANGE_ROSTERS: RequestKind<Roster | undefined, RosterAnswer> = {
+export const EXCHANGE_ROSTERS: RequestKind<Roster | undefined, RosterAnswer> = /* @__PURE__ */ (() => ({
   id: RequestId.ExchangeRosters,
   name: 'exchange rosters',
   open: true,
   question: optional(ROSTER),
   answer: struct({ roster: ROSTER, voters: list(varint) }),
-};
+}))();
 
 /** What a running member says about its group. */
 export interface ProbedMember extends RosterAnswer {

@@ -25,7 +25,7 @@ interface StepRequest extends WantedChange {
 }
 
 /** Asks the leader for the next step of a change. The answer says what remains; undefined: nothing. */
-export const CHANGE_MEMBERS: RequestKind<StepRequest, string | undefined> = {
+export const CHANGE_MEMBERS: RequestKind<StepRequest, string | undefined> = /* @__PURE__ */ (() => ({
   id: RequestId.ChangeMembers,
   name: 'change members',
   question: struct<StepRequest>({
@@ -34,7 +34,7 @@ export const CHANGE_MEMBERS: RequestKind<StepRequest, string | undefined> = {
     isRepeat: flag,
   }),
   answer: optional(utf8()),
-};
+}))();
 
 /**
  * The leader's part in changing the members of a RaftNode. Each step follows from the applied configuration alone, so

@@ -53,7 +53,7 @@ interface MultiRaftSetup extends NodeSetup {
   readonly leftGroups: LeftGroups;
 }
 
-const DEFAULT_CLUSTER_ID = clusterIdFromText('MultiRaft');
+const DEFAULT_CLUSTER_ID = /* @__PURE__ */ clusterIdFromText('MultiRaft');
 
 /** Status of a group on this node. */
 export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;

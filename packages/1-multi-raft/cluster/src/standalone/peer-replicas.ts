@@ -17,13 +17,13 @@ export interface ReplicaSummary {
 }
 
 /** Asks for the replica of one group, or for all replicas. Releases before 0.11 refuse it. */
-export const LIST_REPLICAS: RequestKind<number | undefined, readonly ReplicaSummary[]> = {
+export const LIST_REPLICAS: RequestKind<number | undefined, readonly ReplicaSummary[]> = /* @__PURE__ */ (() => ({
   id: RequestId.ListReplicas,
   name: 'list replicas',
   open: true,
   question: optional(varint),
   answer: list(struct<ReplicaSummary>({ group: varint, founders: list(varint), members: list(varint) })),
-};
+}))();
 
 /**
  * A replica that replays its log, or that catches up after it has joined, passes through former lists of members. A

@@ -30,7 +30,8 @@ const FIELDS: Codec<ControlPush> = merge(
   struct({ clusterEpoch: varint, index: varint }),
   optionalFields({ topology: blob(), routing: blob() }),
 );
-const FRAME = prefixed(u8, FrameKind.ControlPush, 'not a control push', firstVersion('a control push', FIELDS));
+const FRAME = /* @__PURE__ */ (() =>
+  prefixed(u8, FrameKind.ControlPush, 'not a control push', firstVersion('a control push', FIELDS)))();
 
 /** Encodes a frame of kind `ControlPush`. */
 export function encodeControlPush(push: ControlPush): Uint8Array {

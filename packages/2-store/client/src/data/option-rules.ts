@@ -85,12 +85,13 @@ export const RANGE_REFUSES: readonly string[] = [
 ];
 const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG, withTtl: FLAG };
 
-export const UPDATE_RULES: CallRules = callRules(
-  'update',
-  { ...WRITE, ...NUMBER, attemptsMax: POSITIVE },
-  ...PUT_REFUSES,
-  '.*(attempt|retr[yi]|tries).*|default.*|initial.*',
-);
+export const UPDATE_RULES: CallRules = /* @__PURE__ */ (() =>
+  callRules(
+    'update',
+    { ...WRITE, ...NUMBER, attemptsMax: POSITIVE },
+    ...PUT_REFUSES,
+    '.*(attempt|retr[yi]|tries).*|default.*|initial.*',
+  ))();
 export const PUT_RULES: CallRules = callRules(
   'put',
   { ...WRITE, ...PUT, ifMissing: FLAG, ifExists: FLAG, ifUnchanged: UNCHANGED },
@@ -143,7 +144,8 @@ export const FOLLOW_RULES: CallRules = callRules(
   ...RANGE_REFUSES,
 );
 /** Calls that name a lease by its id, or list leases. */
-export const LEASE_CALL_RULES: CallRules = callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN);
+export const LEASE_CALL_RULES: CallRules = /* @__PURE__ */ (() =>
+  callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN))();
 
 export const TXN_RULES: CallRules = callRules('txn', WRITE, ...PUT_REFUSES);
 /** The parts of a transaction. */
@@ -194,12 +196,11 @@ export const SELECTORS: Readonly<Record<'prefix' | 'from' | 'key', KnownOptions>
   key: selector('key', 'end'),
 };
 
-export const COMPACT_RULES: CallRules = callRules('compact', CALL_RULES, PLACE, DRY_RUN, 'group');
+export const COMPACT_RULES: CallRules = /* @__PURE__ */ (() =>
+  callRules('compact', CALL_RULES, PLACE, DRY_RUN, 'group'))();
 /** The fields of a compaction's target. */
 export const COMPACT_TARGET_RULES: Rules = { group: WHOLE, revision: POSITIVE, keyspace: KEYSPACE, cursor: TEXT };
-export const REPLICA_RULES: CallRules = callRules('reading a replica', CALL_RULES, 'consistency', ...RANGE_REFUSES);
-export const EXPORT_RULES: CallRules = callRules(
-  'exportGroup',
-  { ...CALL_RULES, consistency: oneOf('linearizable', 'stale') },
-  ...RANGE_REFUSES,
-);
+export const REPLICA_RULES: CallRules = /* @__PURE__ */ (() =>
+  callRules('reading a replica', CALL_RULES, 'consistency', ...RANGE_REFUSES))();
+export const EXPORT_RULES: CallRules = /* @__PURE__ */ (() =>
+  callRules('exportGroup', { ...CALL_RULES, consistency: oneOf('linearizable', 'stale') }, ...RANGE_REFUSES))();

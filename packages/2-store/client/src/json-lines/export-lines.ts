@@ -9,17 +9,18 @@ import { unnamedReservedKeys } from '../data/unnamed-keys.js';
 import { lineOf } from './line-format.js';
 import type { ExportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
 
-const RULES = callRules(
-  'exportLines',
-  {
-    ...KEY_CALL_RULES,
-    consistency: oneOf('linearizable', 'follower', 'stale'),
-    atomic: FLAG,
-    allKeyspaces: FLAG,
-    onProgress: FUNCTION,
-  },
-  ...RANGE_REFUSES,
-);
+const RULES = /* @__PURE__ */ (() =>
+  callRules(
+    'exportLines',
+    {
+      ...KEY_CALL_RULES,
+      consistency: oneOf('linearizable', 'follower', 'stale'),
+      atomic: FLAG,
+      allKeyspaces: FLAG,
+      onProgress: FUNCTION,
+    },
+    ...RANGE_REFUSES,
+  ))();
 const KEYS_PER_PROGRESS = 1_000;
 
 /** It tells of an earlier import into this cluster, and no import stores it. */

@@ -10,7 +10,8 @@ import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
 import { canBeReadTwice, importAborted, type ImportSource, objectsOf } from './read-source.js';
 
-const RULES = callRules('importLines', { ...WRITE, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES);
+const RULES = /* @__PURE__ */ (() =>
+  callRules('importLines', { ...WRITE, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES))();
 
 /** Writes the entries of a source. One that can be read twice is checked whole first. */
 export async function importLines(

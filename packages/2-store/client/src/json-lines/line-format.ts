@@ -29,7 +29,7 @@ type Fields = Readonly<Record<string, unknown>>;
 const FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'expiresAt', 'ttlMs', 'keyspace'];
 /** These come with the pairs that the command line and etcd print. An import cannot set revisions. */
 const PRINTED_FIELDS = ['lease', 'version', 'createRevision', 'modRevision', 'create_revision', 'mod_revision'];
-const KNOWN_FIELDS: ReadonlySet<string> = new Set([...FIELDS, ...PRINTED_FIELDS]);
+const KNOWN_FIELDS: ReadonlySet<string> = /* @__PURE__ */ (() => new Set([...FIELDS, ...PRINTED_FIELDS]))();
 const CONSUL_ADVICE = "The values of a Consul export are base64: convert it with jq '.[] | {key, valueBase64: .value}'";
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|([+-]\d\d)(?::?(\d\d))?)$/;
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;

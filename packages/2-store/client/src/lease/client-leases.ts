@@ -22,7 +22,7 @@ const RULES: Rules = {
   },
   shared: FLAG,
 };
-const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
+const OPTION_NAMES = /* @__PURE__ */ (() => [...Object.keys(RULES), 'key', 'value'])();
 
 /** `client.leases` */
 export function leasesIn(core: CallRunner, calls: LeaseCalls): Leases {

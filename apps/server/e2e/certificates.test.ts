@@ -4,7 +4,14 @@ import { Fleet, type Server, temporaryFolder, type TemporaryFolder, until } from
 import { systemRuntime } from '@flotilla/runtime/system';
 import { quicTransport } from '@flotilla/transport-quic';
 import { webSocketTransport } from '@flotilla/transport-ws';
-import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
+import {
+  ClientCapability,
+  decodeRefusal,
+  encodeHello,
+  encodeRefusal,
+  type Hello,
+  WIRE_VERSIONS,
+} from '@flotilla/wire/internal';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { cert, Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
@@ -127,7 +134,7 @@ describe('identities in a cluster with mutual TLS', () => {
       clusterEpoch: 0,
       hostEpoch: 1,
       addresses: [],
-      capabilities: [],
+      capabilities: [0, ClientCapability.backsUpDatabases],
       ...claim,
     };
     try {

@@ -6,7 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';
 import type { Connection, Handshake } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
-import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
+import { ClientCapability, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
@@ -108,7 +108,7 @@ describe('bad input from the network, under load', () => {
           clusterEpoch: 0,
           hostEpoch: 0,
           addresses: [],
-          capabilities: [],
+          capabilities: [0, ClientCapability.backsUpDatabases],
         }),
       verify: () => undefined,
       refusal: encodeRefusal,

@@ -34,12 +34,11 @@ function listCommand(): Command {
 function isolateCommand(): Command {
   return clusterCommand('isolate', 'give a named keyspace a group of its own; waits until that serves')
     .argument('<name>', 'as keyspace list shows it', keyspaceName)
-    .option('--force', 'move it even though clients before release 0.7 are in use')
-    .action(async (name: string, options: ConnectionOptions & { readonly force?: true }, command: Command) => {
+    .action(async (name: string, options: ConnectionOptions, command: Command) => {
       const group = await withClient(options, async (client) => {
         const { revisions } = await client.keyspace(name).range('any', { keysOnly: true });
         if (revisions.length === 0) throw new NotFound(`the keyspace "${name}" does not exist`);
-        return client.keyspaces.isolate(name, { ...givenTimeout(command), force: options.force === true });
+        return client.keyspaces.isolate(name, givenTimeout(command));
       });
       printResult(options, { name, group }, [`"${name}" has group ${group} to itself`]);
     });

@@ -10,11 +10,7 @@ import { printResult } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 import { memberOf } from './members.js';
 
-interface SplitOptions extends ConnectionOptions {
-  readonly force?: true;
-}
-
-const FORCE_HELP = 'split even though clients of release 0.1 are in use';
+interface SplitOptions extends ConnectionOptions {}
 
 /** `flotilla split GROUP [VSHARD...]`. */
 export function splitCommand(): Command {
@@ -25,11 +21,9 @@ export function splitCommand(): Command {
       'the vShards that leave (default: half of them)',
       listOf(wholeNumber(0, VSHARD_COUNT - 1)),
     )
-    .option('--force', FORCE_HELP)
     .action(async (group: number, vshards: readonly number[], options: SplitOptions, command: Command) => {
       const call = {
         ...givenTimeout(command),
-        force: options.force === true,
         ...(vshards.length === 0 ? {} : { vshards }),
       };
       const report = await withClient(options, ({ admin }) => callerOf(admin).call('split', { group }, call));
@@ -45,11 +39,10 @@ export function migrateCommand(): Command {
   return clusterCommand('migrate', 'give a vShard its own group and move it to a node; waits until it is there')
     .argument('<vshard>', `0 to ${VSHARD_COUNT - 1}`, wholeNumber(0, VSHARD_COUNT - 1))
     .argument('<node>', 'id or name')
-    .option('--force', FORCE_HELP)
     .action(async (vshard: number, node: string, options: SplitOptions, command: Command) => {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
-        const call = { ...givenTimeout(command), force: options.force === true };
+        const call = givenTimeout(command);
         const work = callerOf(client.admin).call('migrate', { vshard, node: id }, call);
         const stepsLeft = migrationSteps(id);
         const report = await withProgress(`moving vShard ${vshard}`, work, async () =>

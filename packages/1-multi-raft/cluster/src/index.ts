@@ -1,5 +1,4 @@
 export type {
-  MigrateOptions,
   MigrationResult,
   ReplicationFactorOptions,
   SplitOptions,

@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { raiseLevelNow } from '../src/control-plane/member-access.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-const EARLIER = { maxClusterLevel: 1 };
+const EARLIER = { maxClusterLevel: 11 };
 
 const levels = (world: ClusterWorld) => world.running.map(({ node }) => node.status().clusterLevel);
 
-/** Three nodes that support only cluster level 1, like those of the first release. */
+/** Three nodes that support only cluster level 11, like those of release 0.11. */
 async function earlierCluster(): Promise<{ world: ClusterWorld; nodes: ClusterWorldNode[]; seeds: string[] }> {
   const world = new ClusterWorld();
   const nodes = ['a', 'b', 'c'].map((name) => world.node(name));
@@ -35,23 +34,8 @@ describe('the cluster level', () => {
     const begun = world.virtual.now();
     for (const node of nodes) await node.start({ seeds });
     await world.allReady(...nodes);
-    await world.until(() => levels(world).join() === '11,11,11');
+    await world.until(() => levels(world).join() === '12,12,12');
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
-  });
-
-  test.for([
-    { founders: 1, expected: 11 },
-    { founders: 2, expected: 4 },
-  ])('goes to $expected if the first of $founders founders needs level 4', async ({ founders, expected }) => {
-    const world = new ClusterWorld();
-    const nodes = ['a', 'b'].slice(0, founders).map((name) => world.node(name));
-    const first = nodes[0]!;
-    await first.start({ seeds: nodes.map(({ address }) => address), forceBootstrap: true });
-    while (!first.node.mayUse(4)) {
-      raiseLevelNow(first.node, 4);
-      await world.virtual.advance(10);
-    }
-    expect(levels(world)).toEqual([expected]);
   });
 
   test('counts several seed addresses of one node as one member', async () => {
@@ -60,7 +44,7 @@ describe('the cluster level', () => {
     const addresses = [node.address, node.address.replace(/\d+$/, '99')];
     const begun = world.virtual.now();
     await node.start({ listen: addresses, seeds: addresses });
-    await world.until(() => node.node?.mayUse(11) === true);
+    await world.until(() => node.node?.mayUse(12) === true);
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
@@ -68,14 +52,14 @@ describe('the cluster level', () => {
     const { world, nodes, seeds } = await earlierCluster();
     for (const node of nodes) {
       await world.virtual.advance(60_000);
-      expect(levels(world)).toEqual([1, 1, 1]);
+      expect(levels(world)).toEqual([11, 11, 11]);
       expect(node.node.status().levelHeldBackBy).toContain(node.node.nodeId);
       await restarted(world, node, { seeds });
     }
-    await world.until(() => levels(world).join() === '11,11,11');
+    await world.until(() => levels(world).join() === '12,12,12');
     for (const { node } of nodes) {
-      expect(node.mayUse(11)).toBe(true);
-      expect(node.mayUse(12)).toBe(false);
+      expect(node.mayUse(12)).toBe(true);
+      expect(node.mayUse(13)).toBe(false);
       expect(node.status().levelHeldBackBy).toEqual([]);
     }
   });
@@ -88,7 +72,7 @@ describe('the cluster level', () => {
     for (const node of [a, b]) await restarted(world, node, { seeds, ...EARLIER });
     await restarted(world, c, { seeds });
     await world.virtual.advance(60_000);
-    expect(levels(world)).toEqual([1, 1, 1]);
+    expect(levels(world)).toEqual([11, 11, 11]);
     await world.until(() => world.settled(3));
   });
 
@@ -107,35 +91,35 @@ describe('the cluster level', () => {
     await a.stop();
     await a.start({ seeds });
     await world.virtual.advance(120_000);
-    expect(levels(world)).toEqual([1, 1]);
+    expect(levels(world)).toEqual([11, 11]);
     expect(world.running[0]?.node.status().levelHeldBackBy).toEqual(
       [...world.running[0]!.node.topology().nodes.values()]
         .filter(({ addresses }) => addresses.includes(c.address))
         .map(({ id }) => id),
     );
     await c.start();
-    await world.until(() => levels(world).join() === '11,11,11');
+    await world.until(() => levels(world).join() === '12,12,12');
   });
 
   test('once raised, makes the cluster reject joiners and former members of an earlier release, with the reason', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
-    await world.until(() => levels(world).join() === '11,11,11', 120_000);
+    await world.until(() => levels(world).join() === '12,12,12', 120_000);
     const d = world.node('d');
     await d.start({ seeds: [a.address], ...EARLIER });
     await world.until(() => d.node.lifecycle.phase === 'failed');
-    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 11') });
+    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 12') });
     expect(a.node.topology().nodes.size).toBe(3);
     await b.stop();
     await b.start({ seeds: [a.address], ...EARLIER });
     await world.until(() => b.node.lifecycle.phase === 'failed');
-    expect(b.node.lifecycle).toMatchObject({ reason: expect.stringContaining('takes part up to level 1') });
+    expect(b.node.lifecycle).toMatchObject({ reason: expect.stringContaining('takes part up to level 11') });
   });
 
   test('is also learned by a node without a replica of group 0', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
-    await world.until(() => nodes.every(({ node }) => node.mayUse(11)), 180_000);
+    await world.until(() => nodes.every(({ node }) => node.mayUse(12)), 180_000);
     expect(nodes.some(({ node }) => node.groupStatuses().every(({ group }) => group !== 0))).toBe(true);
   });
 });
@@ -146,7 +130,7 @@ test('is reached by a new cluster even if one seed never starts', async () => {
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);
   for (const node of nodes) await node.start({ seeds });
   await world.virtual.advance(60_000);
-  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(11)])).toEqual([
+  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(12)])).toEqual([
     [1, true],
     [1, true],
   ]);

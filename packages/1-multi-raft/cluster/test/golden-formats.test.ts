@@ -17,13 +17,7 @@ import {
   encodeMetadataState,
 } from '../src/control-plane/metadata/metadata-state.js';
 import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
-import {
-  NODE_LOAD,
-  NODE_LOAD_WITH_COPIES,
-  NODE_LOAD_WITH_FILES,
-  NODE_LOAD_WITH_HEALTH,
-  NODE_LOAD_WITH_MEMORY,
-} from '../src/control-plane/rebalancer/node-load.js';
+import { NODE_LOAD, FULL_NODE_LOAD } from '../src/control-plane/rebalancer/node-load.js';
 import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
 import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/control-plane/repair/replica-survey.js';
@@ -75,7 +69,16 @@ const routing = initialRoutingTable({ nodes: [1], dataGroups: 1, replicationFact
 const counters = { index: 9, replicationFactor: 3, epoch: 4, epochTerm: 5 };
 const founded = { ...EMPTY_METADATA, ...counters, clusterId, routing, targets: routing.groups };
 const groups = [{ group: 2, writes: 3, reads: 4, bytes: 5, canFork: true, isShortOfMemory: false }];
-const load = { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, requests: [6], hasOldClients: true };
+const load = { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, requests: [6], unused: true };
+const healthy = { stopped: [], freezes: 0, cannotWrite: false };
+const withoutCopies = {
+  otherDiskBytes: 0,
+  receivedBytes: new Map(),
+  preparedBytes: new Map(),
+  restoring: [],
+  copyErrors: [],
+  unsteady: [],
+};
 const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
 const log = { term: 9, lastTerm: 8, lastIndex: 300, commitIndex: 7, appliedIndex: 6 };
 const replica = { group: 1, node: 2, ...log, voters: [2, 3], votersOutgoing: [4], released: [5] };
@@ -287,20 +290,14 @@ const GOLDEN = [
   message('quota available', QUOTA_REPORT.question, undefined, '00'),
   message('load', NODE_LOAD.answer, load, '0701067a6f6e653d610101f40101020304050100010601'),
   message(
-    'load without memory',
-    NODE_LOAD_WITH_MEMORY.answer,
-    load,
-    '0701067a6f6e653d610101f4010102030405010001060100',
-  ),
-  message(
     'load with memory',
-    NODE_LOAD_WITH_MEMORY.answer,
-    { ...load, memory },
-    '0701067a6f6e653d610101f40101020304050100010601010101710509010201017104',
+    FULL_NODE_LOAD.answer,
+    { ...load, memory, ...healthy, ...withoutCopies },
+    '0701067a6f6e653d610101f40101020304050100010601010101710509010201017104000000000000000000000000',
   ),
   message(
     'load with health',
-    NODE_LOAD_WITH_HEALTH.answer,
+    FULL_NODE_LOAD.answer,
     {
       ...load,
       disk: { freeBytes: 9, groupBytes: new Map([[1, 8]]) },
@@ -308,12 +305,13 @@ const GOLDEN = [
       writeMs: 6,
       freezes: 5,
       cannotWrite: true,
+      ...withoutCopies,
     },
-    '0701067a6f6e653d610101f401010203040501000106010001090101080101070201060501',
+    '0701067a6f6e653d610101f40101020304050100010601000109010108010107020106050100000000000000',
   ),
   message(
     'load with copies',
-    NODE_LOAD_WITH_COPIES.answer,
+    FULL_NODE_LOAD.answer,
     {
       ...load,
       stopped: [],
@@ -326,11 +324,11 @@ const GOLDEN = [
       copyErrors: [{ group: 1, node: 2, agoMs: 7, message: 'e', isOwnFault: true }],
       unsteady: [4],
     },
-    '0701067a6f6e653d610101f40101020304050100010601000000000000090101080101060103010102070165010104',
+    '0701067a6f6e653d610101f4010102030405010001060100000000000009010108010106010301010207016501010400',
   ),
   message(
     'load with files',
-    NODE_LOAD_WITH_FILES.answer,
+    FULL_NODE_LOAD.answer,
     {
       ...load,
       stopped: [],

@@ -18,7 +18,7 @@ import {
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
 import { decodeMetadataState, encodeMetadataState } from '../src/control-plane/metadata/metadata-state.js';
-import { NODE_LOAD_WITH_MEMORY } from '../src/control-plane/rebalancer/node-load.js';
+import { FULL_NODE_LOAD } from '../src/control-plane/rebalancer/node-load.js';
 import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/control-plane/repair/replica-survey.js';
 
@@ -144,8 +144,8 @@ describe('malformed requests between nodes', () => {
   test('load and memory reports', async () => {
     const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
     const groups = [{ group: 2, canFork: true, isShortOfMemory: false, writes: 3, reads: 4, bytes: 5 }];
-    expect(NODE_LOAD_WITH_MEMORY.id).toBe(20);
-    await survives(NODE_LOAD_WITH_MEMORY.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
+    expect(FULL_NODE_LOAD.id).toBe(66);
+    await survives(FULL_NODE_LOAD.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
   });
   test('vShard size reports', async () => {
     expect(VSHARD_SIZES.id).toBe(21);

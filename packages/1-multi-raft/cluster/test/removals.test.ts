@@ -34,7 +34,7 @@ describe('removing a node', () => {
   });
 
   test('a dead voter can be replaced although two other nodes died before they became voters', async () => {
-    const world = newWorld({ maxClusterLevel: 1 });
+    const world = newWorld();
     const [a, dead] = (await world.startCluster('a', 'b', 'c')) as Two;
     await world.until(() => world.settled(3));
     for (const visitor of [world.node('d'), world.node('e')]) {
@@ -123,28 +123,6 @@ describe('removing a node', () => {
     await world.virtual.advance(1_000);
     await expect(world.settle(a.node.members.remove(1))).rejects.toMatchObject({ code: 'UnsafeMembershipChange' });
     await standsAlone(world, a);
-  });
-
-  test('a removal may not shrink a group below its replication factor while nodes run an earlier release', async () => {
-    const world = newWorld({ maxClusterLevel: 1 });
-    const [a] = (await world.startCluster('a', 'b')) as Two;
-    await world.virtual.advance(2_000);
-    await expect(world.settle(a.node.members.remove(2))).rejects.toMatchObject({
-      code: 'UnsafeMembershipChange',
-      message: expect.stringContaining('earlier release'),
-    });
-    expect(stateOf(a, 2)).toBe('active');
-  });
-
-  test('the only voter cannot be removed if it runs an earlier release, and keeps serving', async () => {
-    const world = newWorld();
-    const [a, b] = [world.node('a'), world.node('b')];
-    await a.start({ seeds: [a.address], maxClusterLevel: 1 });
-    await b.start({ seeds: [a.address] });
-    await world.allReady(a, b);
-    await world.virtual.advance(2_000);
-    await expect(world.settle(b.node.members.remove(1))).rejects.toThrow('earlier release');
-    await world.settle(a.node.proposeToGroup(1, utf8Encode('x')), 5_000);
   });
 
   test('removing a removed node again succeeds on any node', async () => {

@@ -40,9 +40,3 @@ test('lowering the replication factor drops replicas on dead nodes, and raising 
   await refusal(0).toThrow('must be an integer from 1 to 9, got 0');
   expect(a.node.status().replicationFactor).toBe(1);
 });
-
-test('the replication factor cannot change below cluster level 3', async () => {
-  const world = new ClusterWorld({ config: { numGroups: 1, maxClusterLevel: 2 } });
-  const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
-  await expect(a.node.setReplicationFactor(1)).rejects.toThrow(/IncompatibleVersion.*needs cluster level 3/);
-});

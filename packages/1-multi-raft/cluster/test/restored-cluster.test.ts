@@ -11,7 +11,7 @@ const LOST = 'ab'.repeat(16);
 /** Restores one cluster onto the disks of the nodes. `voters` lists the voters of each data group. */
 async function restore(
   nodes: readonly ClusterWorldNode[],
-  options: Pick<RestoreClusterOptions, 'nodeId' | 'replaces' | 'level'> = {},
+  options: Pick<RestoreClusterOptions, 'nodeId' | 'replaces'> = {},
   voters: readonly (readonly number[])[] = [[options.nodeId ?? 1]],
 ): Promise<string> {
   const { world } = nodes[0]!;
@@ -55,23 +55,23 @@ test('a restored node starts while its seeds are down, and they join it with emp
   await c.start({ seeds });
   await world.allReady(c);
   await world.virtual.advance(2_000);
-  // Locks work, and servers of the previous release can still join.
-  expect(c.node.status().clusterLevel).toBe(2);
+  // Servers of the previous release can still join.
+  expect(c.node.status().clusterLevel).toBe(11);
   for (const node of [a, b]) await node.start({ seeds });
   await world.until(() => world.settled(3) && a.machines.get(1)?.texts[0] === 'restored 1');
   expect(nodes.map(({ node }) => node.clusterId)).toEqual([clusterId, clusterId, clusterId]);
   expect(a.node.topology().nodes.get(1)?.addresses).toEqual([c.address]);
 });
 
-test('a cluster whose data needs level 3 has it from its start', async () => {
+test('a restored cluster has the level for serving from its start', async () => {
   const { world, nodes, seeds } = threeNodes(1);
   const [a, , c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
-  await restore([c], { level: 3 });
+  await restore([c]);
   await c.start({ seeds });
-  expect(c.node.mayUse(3)).toBe(true);
+  expect(c.node.mayUse(11)).toBe(true);
   await a.start({ seeds });
   await world.allReady(a, c);
-  expect(a.node.mayUse(3)).toBe(true);
+  expect(a.node.mayUse(11)).toBe(true);
 });
 
 test('empty seeds that start just before a restored node join it instead of bootstrapping their own cluster', async () => {

@@ -149,13 +149,10 @@ describe('the operator', () => {
     expect(leader.node.status().cordons).toEqual([]);
   });
 
-  test('is refused a duration out of bounds, and both brakes while the cluster is at level 7', async () => {
-    const world = new ClusterWorld({ config: { ...TICKS, maxClusterLevel: 7 } });
+  test('is refused a duration out of bounds', async () => {
+    const world = new ClusterWorld({ config: TICKS });
     const [{ node }] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode];
-    await world.until(() => node.mayUse(7), MINUTE_MS);
     for (const durationMs of [0, 999, 1.5, Number.NaN, 7 * 86_400_000 + 1])
       await expect(node.members.cordon(1, { durationMs })).rejects.toMatchObject({ code: 'InvalidArgument' });
-    await expect(node.members.cordon(1, { durationMs: 1_000 })).rejects.toMatchObject({ code: 'IncompatibleVersion' });
-    await expect(node.pauseMoves()).rejects.toMatchObject({ code: 'IncompatibleVersion' });
   });
 });

@@ -83,15 +83,6 @@ test('a sender without free space stores no copy, and takes checkpoints during t
   expect(source().snapshots).toBe(1);
 });
 
-test('a node of an earlier release gets a stored snapshot', async () => {
-  const { world, leader, caughtUp, halfway } = await withNodeBehind();
-  world.network.level = 9;
-  world.network.heal();
-  await halfway();
-  expect(leader.snapshots.contents.get(1)).toHaveLength(1);
-  await caughtUp();
-});
-
 test('a broken transfer resumes where it has stopped', async () => {
   const { world, behind, source, write, caughtUp, halfway } = await withNodeBehind();
   const offsets: number[] = [];

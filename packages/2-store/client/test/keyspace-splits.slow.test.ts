@@ -4,7 +4,6 @@ import { delay } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';
-import { backupStream } from '../src/internal-backup.js';
 import { RealCluster } from './real-cluster.js';
 
 const ALL = { prefix: '' };
@@ -17,7 +16,7 @@ async function start(config: Partial<ClusterNodeConfig> = {}) {
   return { cluster, runtime, db: await cluster.connect(), pass: (ms: number) => delay(runtime, ms) };
 }
 
-/** A client whose hello is that of release 0.6. */
+/** A client whose hello is that of release 0.8. */
 function connectOlder(cluster: RealCluster): Promise<FlotillaClient> {
   const inner = cluster.network.transport('older', { runtime: cluster.virtual.createRuntime() });
   const dial: Transport['dial'] = (address, { handshake, ...how }) => {
@@ -25,7 +24,7 @@ function connectOlder(cluster: RealCluster): Promise<FlotillaClient> {
       const own = decodeHello(handshake.hello());
       return encodeHello({
         ...own,
-        capabilities: own.capabilities.with(1, own.capabilities[1]! & ~ClientCapability.followsKeyspaces),
+        capabilities: own.capabilities.with(1, own.capabilities[1]! & ~ClientCapability.backsUpDatabases),
       });
     };
     return inner.dial(address, { ...how, handshake: { ...handshake, hello } });
@@ -74,36 +73,18 @@ test('a keyspace that gets its own group keeps its revisions, history, cursors, 
   );
 });
 
-test('groups are split between keyspaces by size, but not while an older client is in use', async () => {
+test('groups are split between keyspaces by size', async () => {
   const { cluster, db, pass } = await start({ splitBytes: 100_000, rebalanceIntervalMs: 5_000 });
-  const older = await connectOlder(cluster);
-  await cluster.settle(Promise.all(TENANTS.map((name) => older.keyspace(name).put('key', new Uint8Array(40_000)))));
-  await cluster.settle(pass(20_000));
-  const log = await cluster.settle(cluster.all[0]!.node.rebalanceLog());
-  expect([cluster.dataGroups().length, log.at(-1)?.remark]).toEqual([2, expect.stringContaining('before release 0.7')]);
-  await expect(cluster.settle(db.keyspaces.isolate('tenant-0'))).rejects.toMatchObject({
-    details: { argument: 'force' },
-  });
-
-  await cluster.settle(db.keyspaces.isolate('tenant-0', { force: true }));
-  const [moved, stayed] = [older.keyspace('tenant-0'), older.keyspace('tenant-1')];
-  for (const call of [
-    () => moved.get('key'),
-    () => moved.put('key', ''),
-    () => moved.watch('key').started,
-    () =>
-      backupStream(async () => older, { software: 'test' })
-        .getReader()
-        .read(),
-  ])
-    await expect(cluster.settle<unknown>(call())).rejects.toMatchObject({ details: { argument: 'client' } });
-  expect((await cluster.settle(stayed.get('key')))?.value).toHaveLength(40_000);
-
-  await cluster.settle(older.close());
+  await cluster.settle(Promise.all(TENANTS.map((name) => db.keyspace(name).put('key', new Uint8Array(40_000)))));
   await cluster.until(() => cluster.dataGroups().length >= 4, 400_000);
   await cluster.settle(pass(60_000));
   const counts = Map.groupBy(await cluster.settle(groupsOf(db)), (group) => group);
   expect(Math.max(...[...counts.values()].map(({ length }) => length))).toBe(2);
+});
+
+test('a client that is too old is refused at once', async () => {
+  const { cluster } = await start();
+  await expect(connectOlder(cluster)).rejects.toMatchObject({ code: 'IncompatibleVersion' });
 });
 
 test('a group whose tenants are too busy for one leader is split between them', async () => {

@@ -1,6 +1,6 @@
 import { ClientFrameWriter, readServerFrame, type ServerMessage } from '@flotilla/protocol';
 import type { CloseReason, Connection, ConnectionEvents, OutgoingStream, RemoteIdentity } from '@flotilla/transport';
-import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
+import { ClientCapability, encodeHello, WIRE_VERSIONS } from '@flotilla/wire/internal';
 
 /** The server's end of a connection to the test: frames go in through `send`, and come out in `received`. */
 export class FakeConnection implements Connection {
@@ -14,7 +14,7 @@ export class FakeConnection implements Connection {
     clusterEpoch: 0,
     hostEpoch: 0,
     addresses: [],
-    capabilities: [],
+    capabilities: [0, ClientCapability.backsUpDatabases],
   });
   readonly dialled = false;
   readonly received: ServerMessage[] = [];

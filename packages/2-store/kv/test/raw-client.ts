@@ -14,7 +14,7 @@ import {
 import { answerOf, decodeReply } from '@flotilla/protocol/internal';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { Connection } from '@flotilla/transport';
-import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
+import { ClientCapability, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import type { KvWorld, KvWorldNode } from './kv-world.js';
 
 interface Pending {
@@ -53,7 +53,7 @@ export class RawClient {
       clusterEpoch: 0,
       hostEpoch: 0,
       addresses: [],
-      capabilities: [],
+      capabilities: [0, ClientCapability.backsUpDatabases],
     });
     const handshake = {
       hello: () => hello,

@@ -12,7 +12,6 @@ import {
   PINS,
   PUBLIC_KEY,
   type Shape,
-  TRUE_OR_ABSENT,
   upTo,
 } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
@@ -373,36 +372,34 @@ export class AdminOperations {
   };
 
   /** Splits vShards off into a new group, by default half of them. Answered when the split has ended. */
-  readonly split: Operation<{ group: number }, SplitReport, { vshards?: Ids; force?: true }> = {
+  readonly split: Operation<{ group: number }, SplitReport, { vshards?: Ids }> = {
     action: 'splitting a group',
     role: 'admin',
     effect: 'once',
     args: { group: ID },
-    options: { vshards: optional(IDS), force: TRUE_OR_ABSENT },
+    options: { vshards: optional(IDS) },
     result: { child: 'number', vshards: 'list' },
     decidedBy: group0,
     isSlow: true,
   };
 
   /** Gives a named keyspace a group of its own, unless it has one. Answered when that serves. Since 0.7.0. */
-  readonly isolateKeyspace: Operation<{ keyspace: number }, { readonly group: number }, { force?: true }> = {
+  readonly isolateKeyspace: Operation<{ keyspace: number }, { readonly group: number }> = {
     action: 'giving a keyspace its own group',
     role: 'admin',
     effect: 'idempotent',
     args: { keyspace: ID },
-    options: { force: TRUE_OR_ABSENT },
     result: { group: 'number' },
     decidedBy: group0,
     isSlow: true,
   };
 
   /** Gives a vShard its own group with a replica on a node. Answered when it is there. */
-  readonly migrate: Operation<{ vshard: number; node: number }, MigrationReport, { force?: true }> = {
+  readonly migrate: Operation<{ vshard: number; node: number }, MigrationReport> = {
     action: 'migrating a vShard',
     role: 'admin',
     effect: 'idempotent',
     args: { vshard: ID, node: ID },
-    options: { force: TRUE_OR_ABSENT },
     result: { group: 'number', voters: 'list' },
     decidedBy: group0,
     isSlow: true,

@@ -28,7 +28,6 @@ export {
   type GroupMember,
   type LoadProvider,
   type MemberChange,
-  type MigrateOptions,
   type MigrationResult,
   type MoveDispatcher,
   MultiRaft,

@@ -22,7 +22,6 @@ import {
   type Batch,
   type Call,
   type Command,
-  DEFAULT_MACHINE,
   DIRECTORY_KEYSPACE,
   FeatureLevel,
   groupOfKeyspace,
@@ -227,14 +226,6 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
     throw keysInTenants(
       `a cluster of tenants has keys, locks and typed machines from cluster level ${FeatureLevel.databases}`,
     );
-  }
-
-  needsNewerBackup(): boolean {
-    const stored = this.#replicas.all().flatMap(({ directory }) => directory.databases);
-    const names = [...(this.#dispatcher.typed?.machines.names ?? []), ...stored];
-    const hasOnlyDefault =
-      this.#options.databases.has(DEFAULT_MACHINE) && names.every((name) => name === DEFAULT_MACHINE);
-    return this.started?.isInUse === true && !hasOnlyDefault;
   }
 
   keepFiles(moment: number, groups: readonly { readonly group: number; readonly revision: number }[]): void {

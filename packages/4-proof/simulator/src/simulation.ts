@@ -139,7 +139,7 @@ export class Simulation {
     if (downgrade === undefined) return;
     const prng = new Prng(`${this.#plan.seed}/releases`);
     const name = prng.pick(this.#cluster.names);
-    this.#cluster.earlierLevel = prng.pick([1, CLUSTER_LEVEL - 1]);
+    this.#cluster.earlierLevel = prng.pick([CLUSTER_LEVEL - 1, CLUSTER_LEVEL - 1]);
     this.#cluster.heldBack.add(name);
     this.#scheduleUpgrade = () => {
       this.#cluster.director.setTimer(downgrade.atMs + 1, () => this.#cluster.heldBack.delete(name));

@@ -8,7 +8,7 @@ import type { ManualMoves } from './admin/manual-moves.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { Peers } from './control/peers.js';
 import type { ClusterEvent } from './events/cluster-event.js';
-import { raiseLevelForFeature } from './members/level-raising.js';
+import { raiseLevelAtOnce } from './members/level-raising.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
 import { replicaHolders } from './metadata/databases-mark.js';
 import { retriesIn } from './node/key-calls.js';
@@ -77,7 +77,7 @@ export function reportEvent(node: ClusterNode, event: ClusterEvent): void {
   node.internals().report(event);
 }
 
-/** Records in group 0 that a backup was completed. It needs `FeatureLevel.exactBackups`. */
+/** Records in group 0 that a backup was completed. */
 export async function recordBackup(node: ClusterNode, wallClockMs: number, wait: WaitOptions): Promise<void> {
   await node.internals().requireMember().control.metadata.propose({ kind: 'backup', wallClockMs }, wait);
 }
@@ -92,7 +92,7 @@ export function replicaHoldersOf(node: ClusterNode): readonly number[] {
   return replicaHolders(node.internals().view.state);
 }
 
-/** Notes it. It needs `FeatureLevel.databases`. Rejects with NotReady unless all holders are among `nodes`. */
+/** Notes it. Rejects with NotReady unless all holders are among `nodes`. */
 export async function recordDatabases(node: ClusterNode, nodes: readonly number[], wait: WaitOptions): Promise<void> {
   await node.internals().requireMember().control.metadata.propose({ kind: 'databases', nodes }, wait);
 }
@@ -108,9 +108,7 @@ export function retriesOf(node: ClusterNode): Retries {
  */
 export function raiseLevelNow(node: ClusterNode, level: number): void {
   const { config, member } = node.internals();
-  if (member?.control.metadata.acting !== true) return;
+  if (member?.control.metadata.acting !== true || node.mayUse(level)) return;
   // The next call tries again.
-  raiseLevelForFeature({ config, metadata: member.control.metadata, peers: member.peers }, level).catch(
-    () => undefined,
-  );
+  raiseLevelAtOnce({ config, metadata: member.control.metadata, peers: member.peers }).catch(() => undefined);
 }

@@ -1,7 +1,6 @@
 import { check, notReady, TEXT } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { canonicalAddress, isAdvertisable } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { argumentError } from '../host/errors.js';
 import { GenerationKeeper, localGeneration } from '../host/session/generation-keeper.js';
 import { type CallOptions, Retries } from '../host/session/retries.js';
@@ -10,7 +9,7 @@ import { SessionExpiry } from '../host/session/session-expiry.js';
 import { decodeSessionResult } from '../host/session/session-result.js';
 import { type GroupMembers, notAdded } from './group-members.js';
 import { PROPOSE_TO_GROUP } from './leader-requests.js';
-import { CHANGE_MEMBERS, earlierRelease, MemberSteps, type WantedChange } from './member-steps.js';
+import { CHANGE_MEMBERS, MemberSteps, type WantedChange } from './member-steps.js';
 import { ONLY_GROUP } from './members.js';
 import type { NodeParts } from './standalone-node.js';
 
@@ -41,19 +40,11 @@ export class GroupCalls {
     requests.handle(CHANGE_MEMBERS, (request) => this.#steps.next(request));
     if (!hasSessions) return;
     const expiry = new SessionExpiry({ groups, runtime });
-    const generations = new GenerationKeeper({ groups, runtime, isSupported: () => this.#supportsGenerations() });
+    const generations = new GenerationKeeper({ groups, runtime });
     onAbort(stopping, () => {
       expiry[Symbol.dispose]();
       generations[Symbol.dispose]();
     });
-  }
-
-  /** A RaftNode has no cluster level. All members must be seen to support generations before the first one begins. */
-  #supportsGenerations(): boolean {
-    const { groups, links } = this.#parts;
-    const supports = (node: number): boolean =>
-      node === groups.nodeId || (links.understoodLevelOf(node) ?? 0) >= FeatureLevel.sessionGenerations;
-    return localGeneration(groups, ONLY_GROUP) !== 0 || [...this.#members.addresses.keys()].every(supports);
   }
 
   call(command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
@@ -70,19 +61,13 @@ export class GroupCalls {
 
   /** Asks the leader for one step after the other. Resolves when this node has applied the last one, too. */
   async changeMembers(operation: string, wanted: WantedChange, options: CallOptions): Promise<void> {
-    const { groups, leader, links } = this.#parts;
+    const { groups, leader } = this.#parts;
     if (wanted.add !== undefined) this.#checkAddress(wanted.add.address);
     const isLeaving = wanted.remove === groups.nodeId;
     const { timeoutMs = CHANGE_TIMEOUT_MS } = options;
     try {
       await this.#retries.run(operation, { ...options, timeoutMs }, async (attempts, signal) => {
         this.#checkAdded();
-        const leading = groups.status(ONLY_GROUP).leader ?? 0;
-        if (
-          (links.understoodLevelOf(leading) ?? FeatureLevel.standaloneMemberChanges) <
-          FeatureLevel.standaloneMemberChanges
-        )
-          throw earlierRelease(leading);
         const request = { ...wanted, isRepeat: attempts.mayHaveApplied };
         const remains = await attempts.track(() =>
           leader.askLeader(ONLY_GROUP, CHANGE_MEMBERS, request, () => this.#steps.next(request)),

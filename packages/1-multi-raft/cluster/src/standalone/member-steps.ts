@@ -1,7 +1,5 @@
 import { encode, flag, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { ADDRESSES } from '../host/catalog/roster.js';
 import { argumentError, nodeIdCollision } from '../host/errors.js';
 import type { Group } from '../host/group/group.js';
@@ -100,10 +98,6 @@ export class MemberSteps {
   #check({ add, remove, isRepeat }: StepRequest, voters: readonly number[]): void {
     const { links, groups } = this.#parts;
     const members = this.#members;
-    for (const id of members.addresses.keys()) {
-      const level = links.understoodLevelOf(id) ?? FeatureLevel.standaloneMemberChanges;
-      if (level < FeatureLevel.standaloneMemberChanges) throw earlierRelease(id);
-    }
     if (remove !== undefined && !members.addresses.has(remove) && !members.wasRemoved(remove))
       throw argumentError('id', `${remove} is not one of the members ${[...members.addresses.keys()].join(', ')}`);
     if (add === undefined) return;
@@ -128,10 +122,4 @@ export class MemberSteps {
     const advice = 'Start the members that are down, or call addMember or replaceMember first';
     checkMajority({ group: ONLY_GROUP, node, voters, reachable }, `member ${node} was not removed`, advice);
   }
-}
-
-/** The refusal of a change that this member would not follow. */
-export function earlierRelease(id: number): FlotillaError {
-  const message = `member ${id} runs a release whose members cannot change. Upgrade all members first`;
-  return incompatibleVersion('0.3.0', 'an earlier release', message);
 }

@@ -1,6 +1,5 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
 import { badArgument, check, record, shown, TEXT } from '@flotilla/errors/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { argumentError } from '../host/errors.js';
 import type { LocalIdentity } from '../host/peers/hello-validation.js';
 
@@ -8,6 +7,9 @@ import type { LocalIdentity } from '../host/peers/hello-validation.js';
 export const ONLY_GROUP = 1;
 /** A disk without a cluster has no identity of its own: all members show this one. */
 export const NO_INCARNATION: string = '0'.repeat(16);
+
+/** Nodes without a control plane have no cluster level. Their hellos name this one, and they refuse a lower one. */
+const STANDALONE_LEVEL = 8;
 
 /** What a node without a control plane says about itself, before it names its cluster. */
 export function standaloneIdentity(id: number, members: ReadonlyMap<number, string>, hostEpoch: number): LocalIdentity {
@@ -18,8 +20,8 @@ export function standaloneIdentity(id: number, members: ReadonlyMap<number, stri
     clusterEpoch: 0,
     hostEpoch,
     addresses: [members.get(id) ?? ''],
-    levelMax: FeatureLevel.sqliteReports,
-    clusterLevel: 1,
+    levelMax: STANDALONE_LEVEL,
+    clusterLevel: STANDALONE_LEVEL,
   };
 }
 

@@ -5,7 +5,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { FeatureLevel, type Hello, WIRE_VERSIONS } from '@flotilla/wire/internal';
+import { type Hello, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { closeAll } from '../host/async/waits.js';
 import { argumentError } from '../host/errors.js';
 import type { GroupSpec } from '../host/group-set/group-set.js';
@@ -255,9 +255,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
         requests,
         guide: setup.guide,
         holdersOf: (group) =>
-          [...members.keys()].filter(
-            (id) => (links.understoodLevelOf(id) ?? 0) >= FeatureLevel.healing && guard?.mayHear(id, group) !== false,
-          ),
+          [...members.keys()].filter((id) => links.isConnected(id) && guard?.mayHear(id, group) !== false),
       },
       onRoom,
       onFailed,

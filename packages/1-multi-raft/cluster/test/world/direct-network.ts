@@ -28,8 +28,6 @@ export class DirectNetwork {
   readonly faults: FrameFaults = { delay: () => 1, lost: () => false, doubled: () => false };
   readonly sent: SentFrame[] = [];
   record = false;
-  /** The cluster level that the nodes name to each other. */
-  level = Infinity;
   /** Corrupts the chunks of snapshot streams. */
   damage: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes;
   readonly #runtime: Runtime;
@@ -56,7 +54,6 @@ export class DirectNetwork {
       send: (to, frame) => this.#send(node, to, frame),
       openSnapshotStream: (to, header, signal) => this.#open(node, to, header, signal),
       flowOf: () => undefined,
-      understoodLevelOf: () => this.level,
       breakAll: () => this.down(node),
     };
   }

@@ -201,6 +201,8 @@ export function decodeRefusal(bytes: Uint8Array): FlotillaError {
 const FIRST_LEVEL = 1;
 /** Level N is bit N - 2 of the first capability word. */
 export const CLUSTER_LEVEL_MAX = 33;
+/** The lowest cluster level at which a cluster serves. Members that do not understand it are refused. */
+export const SERVING_LEVEL = 11;
 
 /** The capability words for supporting this level and all below it. */
 export function levelCapabilities(level: number): readonly number[] {

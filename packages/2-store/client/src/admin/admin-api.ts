@@ -157,18 +157,14 @@ export interface AdminClient {
   /** Ends the pause of moves, if there is one. */
   resumeMoves(options?: CallOptions): Promise<void>;
   /**
-   * Splits vShards off into a new group, by default half of them; resolves when the split has ended. Without `force`,
-   * it is refused while clients of release 0.1 are in use.
+   * Splits vShards off into a new group, by default half of them; resolves when the split has ended.
    */
-  split(
-    group: number,
-    options?: CallOptions & { readonly vshards?: readonly number[]; readonly force?: boolean },
-  ): Promise<SplitReport>;
+  split(group: number, options?: CallOptions & { readonly vshards?: readonly number[] }): Promise<SplitReport>;
   /**
    * Gives a vShard a group of its own, and moves one of its replicas to a node; resolves when it is there. It is
    * refused as `split` is, and with QuotaExceeded if the replica does not fit.
    */
-  migrate(vshard: number, node: number, options?: CallOptions & { readonly force?: boolean }): Promise<MigrationReport>;
+  migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport>;
   /**
    * Sets the number of voters of each data group, from 1 to 9 and at most the number of servers. The groups follow one
    * replica at a time; with `wait`, the call resolves when all have.

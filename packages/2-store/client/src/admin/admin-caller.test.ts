@@ -56,9 +56,8 @@ test.each<[string, (admin: FlotillaAdmin) => Promise<unknown>]>([
   ['{"op":"transfer","group":1,"to":2}', (admin) => admin.transfer(1, 2, { timeoutMs: 500 })],
   ['{"op":"rebalance","dryRun":false}', (admin) => admin.rebalance()],
   ['{"op":"rebalanceLog"}', (admin) => admin.rebalanceLog()],
-  ['{"op":"split","group":1}', (admin) => admin.split(1, { force: false })],
-  ['{"op":"split","group":1,"vshards":[7],"force":true}', (admin) => admin.split(1, { force: true, vshards: [7] })],
-  ['{"op":"migrate","vshard":7,"node":2,"force":true}', (admin) => admin.migrate(7, 2, { force: true })],
+  ['{"op":"split","group":1,"vshards":[7]}', (admin) => admin.split(1, { vshards: [7] })],
+  ['{"op":"migrate","vshard":7,"node":2}', (admin) => admin.migrate(7, 2)],
   ['{"op":"setReplicationFactor","factor":5,"wait":false}', (admin) => admin.setReplicationFactor(5)],
   [
     '{"op":"repair","dryRun":true,"startLostGroupsEmpty":false,"groups":[1],"lostNodes":[3]}',

@@ -194,18 +194,11 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     return this.#caller.call('resumeMoves', {}, options);
   }
 
-  split(
-    group: number,
-    options?: CallOptions & { readonly vshards?: readonly number[]; readonly force?: boolean },
-  ): Promise<SplitReport> {
+  split(group: number, options?: CallOptions & { readonly vshards?: readonly number[] }): Promise<SplitReport> {
     return this.#caller.call('split', { group }, options);
   }
 
-  migrate(
-    vshard: number,
-    node: number,
-    options?: CallOptions & { readonly force?: boolean },
-  ): Promise<MigrationReport> {
+  migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport> {
     return this.#caller.call('migrate', { vshard, node }, options);
   }
 

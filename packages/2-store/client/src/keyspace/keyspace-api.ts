@@ -19,7 +19,7 @@ export interface Keyspaces {
   drop(name: string, options?: CallOptions): Promise<boolean>;
   /**
    * Gives a keyspace a group of its own, and resolves to that group. It keeps its keys, revisions, leases and watches.
-   * Needs the role `admin`. Without `force`, it is refused while clients before release 0.7 are in use.
+   * Needs the role `admin`.
    */
-  isolate(name: string, options?: CallOptions & { readonly force?: boolean }): Promise<number>;
+  isolate(name: string, options?: CallOptions): Promise<number>;
 }

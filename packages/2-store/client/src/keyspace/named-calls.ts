@@ -65,7 +65,7 @@ export class NamedCalls implements Keyspaces {
     return this.#directory.drop(name, options);
   }
 
-  async isolate(name: string, options?: CallOptions & { readonly force?: boolean }): Promise<number> {
+  async isolate(name: string, options?: CallOptions): Promise<number> {
     const entry = await this.entry(name, false);
     if (entry === undefined) throw badArgument('name', 'be that of a keyspace that exists', name);
     return (await this.#parts.admin.call('isolateKeyspace', { keyspace: entry.id }, options)).group;

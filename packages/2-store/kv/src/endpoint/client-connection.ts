@@ -26,14 +26,12 @@ import { ClientWatches } from './client-watches.js';
 import { type EndpointContext } from './endpoint-context.js';
 import { greetingFor } from './greeting.js';
 import { MergedRead } from './merged-read.js';
-import { isOlderClient, movedAway } from './older-clients.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import { noKeys } from './refusals.js';
 import { belongsElsewhere, type ConnectionRelay, type Relay } from './relay.js';
 import type { Requester } from './pending-requests.js';
-import type { LaneClient } from './request-lane.js';
 import type { TurnQueue } from './turn-queue.js';
 import type { WaitingClient, WaitingClients } from './waiting-clients.js';
 import type { Watches } from './watches.js';
@@ -49,12 +47,10 @@ export interface ClientServices extends EndpointContext {
   readonly fanOut: TurnQueue;
   /** The watches that wait to start many groups. */
   readonly watchStarts: TurnQueue;
-  /** Keeps keyspaces in their groups, until the result is called. */
-  olderClientCame(): () => void;
   /** Undefined on a server that forwards nothing. */
   relay(): Relay | undefined;
   /** Answers a request of the request lane. */
-  lane(client: LaneClient, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  lane(gate: ConnectionGate, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** The connection is gone. */
   closed(connection: ClientConnection): void;
 }
@@ -78,8 +74,6 @@ export class ClientConnection implements Requester, WaitingClient {
   /** Other requests without an answer. */
   #inFlight = 0;
   readonly #kind: ClientKind;
-  readonly #isOlder: boolean;
-  #olderClientLeft: (() => void) | undefined;
   #isCounted = false;
   #isGreeted = false;
   closed = false;
@@ -89,7 +83,6 @@ export class ClientConnection implements Requester, WaitingClient {
     this.#connection = connection;
     this.#services = services;
     this.#kind = clientKindOf(connection.remote, connection.remoteHello);
-    this.#isOlder = isOlderClient(connection.remoteHello);
     this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax, services.fanOut);
     this.#gate = new ConnectionGate(services.access, connection.remote, {
       takeRoom: () => this.#takeRoom(),
@@ -106,10 +99,9 @@ export class ClientConnection implements Requester, WaitingClient {
       isHop: () => this.#isHop,
       openRelay: () => this.#openRelay(),
     });
-    const client = { gate: this.#gate, hello: connection.remoteHello };
     connection.attach({
       frames: (frames) => this.#frames(frames),
-      request: (body, signal) => services.lane(client, body, signal),
+      request: (body, signal) => services.lane(this.#gate, body, signal),
       stream: (stream) =>
         stream.abort(
           invalidArgument('stream', 'not part of the protocol', { message: 'clients must not open streams' }),
@@ -128,7 +120,6 @@ export class ClientConnection implements Requester, WaitingClient {
     const refusal = this.#services.clientLimit.refusal(this.#kind);
     this.#isCounted = refusal === undefined;
     if (this.#isCounted) this.#services.clientLimit.opened(this.#kind);
-    if (this.#isCounted && this.#isOlder) this.#olderClientLeft = this.#services.olderClientCame();
     return refusal;
   }
 
@@ -241,14 +232,7 @@ export class ClientConnection implements Requester, WaitingClient {
         adminOnly ? noKeys() : overloaded('requests in flight on one connection', requestsInFlightMax),
       );
     }
-    const moved = this.#movedAway(message);
-    if (moved !== undefined) return this.fail(message.id, moved);
     this.#gate.admit(message, mayRelay ? this.#serveOrRelay : this.#serve, this.#refuse);
-  }
-
-  /** A stranger learns nothing about the keyspaces. */
-  #movedAway(message: ProposeMessage | ReadMessage | WatchMessage): FlotillaError | undefined {
-    return this.#isOlder && this.#isCounted ? movedAway(this.#services.node.routing(), message) : undefined;
   }
 
   readonly #serveOrRelay = (message: ProposeMessage | ReadMessage): void => {
@@ -301,7 +285,7 @@ export class ClientConnection implements Requester, WaitingClient {
 
   #watch(message: WatchMessage, mayRelay: boolean): void {
     const refusal = this.#services.adminOnly === true ? noKeys() : this.#refusalOfAnotherWatch();
-    this.#watches.open(message, mayRelay, refusal ?? this.#movedAway(message));
+    this.#watches.open(message, mayRelay, refusal);
     this.#services.waiting.add(this);
   }
 
@@ -336,7 +320,6 @@ export class ClientConnection implements Requester, WaitingClient {
     this.#relay?.close();
     this.#buffer.drop();
     if (this.#isCounted) this.#services.clientLimit.closed(this.#kind);
-    this.#olderClientLeft?.();
     this.#services.closed(this);
   }
 

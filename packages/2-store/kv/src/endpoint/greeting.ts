@@ -1,22 +1,16 @@
 import { type ClusterMap, encodeClusterMap, encodeGreeting, type GroupLeader } from '@flotilla/protocol/internal';
 import { hasCapability } from '@flotilla/wire/internal';
 import type { FullNode } from './endpoint-node.js';
-import { isOlderClient, olderMap } from './older-clients.js';
 import type { Relay } from './relay.js';
 
 /** The greeting for a client that may read the map. */
 export function greetingFor(hello: Uint8Array, node: FullNode, relay: Relay | undefined): Uint8Array {
   const relays = relay !== undefined && hasCapability(hello, 'asksForRelay');
-  return encodeGreeting({ relays, map: encodeClusterMap(mapFor(hello, node)) });
+  return encodeGreeting({ relays, map: encodeClusterMap(clusterMapOf(node)) });
 }
 
-/** The map as this node knows it, in the form that the client reads. */
-export function mapFor(hello: Uint8Array, node: FullNode): ClusterMap {
-  const map = clusterMap(node, hasCapability(hello, 'readsGenerations'));
-  return isOlderClient(hello) ? olderMap(map) : map;
-}
-
-function clusterMap(node: FullNode, withGenerations: boolean): ClusterMap {
+/** The map as this node knows it. */
+export function clusterMapOf(node: FullNode): ClusterMap {
   const routing = node.routing();
   const leaders: GroupLeader[] = [];
   for (const group of routing.groups.keys()) {
@@ -29,7 +23,7 @@ function clusterMap(node: FullNode, withGenerations: boolean): ClusterMap {
     routing,
     topology: node.topology(),
     leaders,
-    ...(withGenerations && { generations: generationsOf(node) }),
+    generations: generationsOf(node),
   };
 }
 

@@ -15,6 +15,7 @@ import { Erasure } from '../erasure/erasure.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { clientKindOf, ClientLimit } from './client-limit.js';
+import { checkClientRelease } from './client-release.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { ExpiryKeeper } from './expiry-keeper.js';
@@ -174,15 +175,11 @@ export class KvEndpoint implements AsyncDisposable {
       watches,
       access,
       relay,
-      olderClientCame: () => {
-        traffic?.olderClientCame();
-        return () => traffic?.olderClientLeft(runtime.now());
-      },
       clientLimit: new ClientLimit(options.clientConnectionsMax ?? Infinity),
       waiting: new WaitingClients(runtime, context.limits.progressIntervalMs),
       fanOut: new TurnQueue(runtime, FAN_OUT_PER_TURN),
       watchStarts: new TurnQueue(runtime, WATCH_STARTS_PER_TURN),
-      lane: (client, body, signal) => serveLane(lane, client, body, signal),
+      lane: (gate, body, signal) => serveLane(lane, gate, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };
     this.#unobserve = this.#observe();
@@ -191,7 +188,10 @@ export class KvEndpoint implements AsyncDisposable {
     node.serveClients(
       (connection) => this.accept(connection),
       (remote, hello) => (mayReadMap(remote) && !this.#stopped ? greetingFor(hello, node, relay()) : undefined),
-      (remote, hello) => this.#checkRoom(remote, hello),
+      (remote, hello) => {
+        checkClientRelease(hello);
+        this.#checkRoom(remote, hello);
+      },
     );
   }
 

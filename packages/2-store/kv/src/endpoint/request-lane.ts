@@ -15,9 +15,8 @@ import type { RequestGate } from '../access/request-gate.js';
 import { noMachine } from '../state-machine/call-handler.js';
 import { refuseLockOut } from './access-handlers.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
-import { mapFor } from './greeting.js';
+import { clusterMapOf } from './greeting.js';
 import type { GroupExports } from './group-exports.js';
-import { isOlderClient, refuseBackupWithoutDatabases, refuseIncompleteBackup } from './older-clients.js';
 import { noKeys } from './refusals.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { hasWorkingReplica, type Relay } from './relay.js';
@@ -36,16 +35,10 @@ export interface LaneServices extends AdminServices, EndpointContext {
   readonly access: EndpointAccess;
 }
 
-/** The sender of a request. */
-export interface LaneClient {
-  readonly gate: ConnectionGate;
-  readonly hello: Uint8Array;
-}
-
 /** Answers a request on the request lane. Never rejects: errors are encoded in the answer. */
 export async function serveLane(
   services: LaneServices,
-  { gate, hello }: LaneClient,
+  gate: ConnectionGate,
   body: Uint8Array,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
@@ -60,11 +53,9 @@ export async function serveLane(
       return encodeReply(await gate.admitKeyedCall(request, (own) => callOnce(request, own)));
     }
     gate.checkLane(request);
-    if (isOlderClient(hello)) refuseIncompleteBackup(services.node.routing(), request);
-    refuseBackupWithoutDatabases(services.groups, hello, request);
     switch (request.kind) {
       case 'map': {
-        const map = mapFor(hello, services.node);
+        const map = clusterMapOf(services.node);
         return encodeReply(request.known === undefined ? encodeClusterMap(map) : encodeMapChanges(map, request.known));
       }
       case 'export': {

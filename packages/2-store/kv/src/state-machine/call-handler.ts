@@ -206,8 +206,6 @@ export interface FileHandler extends Handler {
   eraseOnRequest(group: number, signal: AbortSignal): Promise<string | undefined>;
   /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
   closeFiles(signal: AbortSignal): Promise<readonly MissedReplica[]>;
-  /** Whether a backup by a program before release 0.9 would be incomplete. */
-  needsNewerBackup(): boolean;
 }
 
 /** What operators ask about the tenants of a node's replicas. */

@@ -9,7 +9,6 @@ import {
   inspectBackup,
   quotaBounds,
   restoredGroups,
-  restoredLevel,
 } from '@flotilla/kv/internal/backup';
 import type { RestoreProgress } from '@flotilla/protocol/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
@@ -138,7 +137,6 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       ...(head.hasTenants === true && { around: restoredTenants }),
       votersOf: (group) => servers.filter((server) => server.groups.includes(group)).map(({ nodeId }) => nodeId),
     }),
-    level: restoredLevel(content),
     ...(nodeName === undefined ? {} : { nodeName }),
     ...(options.replacesCluster === true ? { replaces: head.clusterId } : {}),
   });

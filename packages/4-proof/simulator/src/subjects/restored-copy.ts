@@ -4,7 +4,7 @@ import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { startKvNode } from '@flotilla/kv/endpoint';
 import { revisionFloor } from '@flotilla/kv/internal';
-import { backupParts, inspectBackup, restoredGroups, restoredLevel } from '@flotilla/kv/internal/backup';
+import { backupParts, inspectBackup, restoredGroups } from '@flotilla/kv/internal/backup';
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineFolders } from '@flotilla/storage';
 import { restoredTenants } from '@flotilla/tenants/internal';
@@ -39,7 +39,6 @@ export async function withRestoredCopy<T>(
     replicationFactor: 1,
     vshards: content.head.vshards,
     keyspaces: content.head.keyspaces,
-    level: restoredLevel(content),
     groups: restoredGroups(backupParts(chunks(), 'backup'), {
       content,
       nowMs,

@@ -1,17 +1,14 @@
 import { nothing, varint } from '@flotilla/bytes/internal';
 import { invalidArgument, notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import { type LeaderCall, type LeaderRequest, serveOnLeader } from '../control/through-leader.js';
-import { FIRST_EPOCH, raiseLevelForFeature } from '../members/level-raising.js';
 import { ACCESS_CHANGE, type AccessChange, isSpiffeChange } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
-import { checkLevel } from '../metadata/cluster-level.js';
 
 const CHANGE_ACCESS: LeaderRequest<AccessChange, undefined> = {
   id: RequestId.ChangeAccess,
@@ -42,10 +39,10 @@ type Context = Pick<ControlContext, 'runtime' | 'config' | 'view' | 'peers' | 'l
  * Serves changes of access on this node.
  *
  * @returns A call that resolves when the change holds on all servers that group 0's leader reaches. It rejects with
- * IncompatibleVersion below the level of the change, with UnsafeMembershipChange, or as `applyAccessChange` does
+ * UnsafeMembershipChange, or as `applyAccessChange` does
  */
 export function serveAccessChanges(context: Context): LeaderCall<AccessChange, undefined> {
-  const { view, peers, metadata } = context;
+  const { view, peers } = context;
   peers.handle(LEARN_METADATA, async (index, from, signal) => {
     if (view.state.index < index) view.offer(await peers.call(from.node, METADATA_PULL, undefined, { signal }));
     return undefined;
@@ -54,10 +51,6 @@ export function serveAccessChanges(context: Context): LeaderCall<AccessChange, u
   return async (change, wait) => {
     if (isSpiffeChange(change) && context.spiffeId === undefined)
       throw invalidArgument('id', 'SPIFFE ids have no effect on servers without spiffeMembers, so nothing was changed');
-    // A leader of an earlier release would not know the request.
-    const level = levelOf(change);
-    const isOld = ({ id }: { id: number }): boolean => (peers.understoodLevelOf(id) ?? level) < level;
-    if (peers.all().some(isOld)) checkAccessLevel(metadata, change);
     return onLeader(change, wait);
   };
 }
@@ -65,8 +58,6 @@ export function serveAccessChanges(context: Context): LeaderCall<AccessChange, u
 async function decide(context: Context, change: AccessChange, wait: WaitOptions): Promise<undefined> {
   const { runtime, metadata, peers } = context;
   metadata.checkActing();
-  await raiseLevel(context, levelOf(change));
-  checkAccessLevel(metadata, change);
   if (change.kind === 'revoke-certificates') checkQuorums(context, change.pins);
   if (change.kind === 'revoke-ids') {
     checkIdsRecorded(context);
@@ -83,29 +74,7 @@ async function decide(context: Context, change: AccessChange, wait: WaitOptions)
   return undefined;
 }
 
-/** A new cluster would otherwise refuse for its first moments. While its servers are joining, the caller must retry. */
-async function raiseLevel(context: Context, level: number): Promise<void> {
-  const { metadata, peers } = context;
-  const { size } = metadata.state.topology.nodes;
-  const heldBackBy = await raiseLevelForFeature(context, level).catch((error: unknown) => {
-    throw metadata.state.topology.nodes.size === size ? error : notReady('a node has just joined');
-  });
-  const isUnheard = (node: number): boolean => peers.understoodLevelOf(node) === undefined;
-  if (metadata.state.epoch <= FIRST_EPOCH && heldBackBy.length > 0 && heldBackBy.every(isUnheard)) {
-    throw notReady(`node ${heldBackBy.join(', ')} has not connected yet`);
-  }
-}
-
-function levelOf(change: AccessChange): number {
-  return isSpiffeChange(change) ? FeatureLevel.spiffeIds : FeatureLevel.accessState;
-}
-
-function checkAccessLevel(metadata: MetadataGroup, change: AccessChange): void {
-  const what = isSpiffeChange(change) ? 'SPIFFE ids' : 'token keys or revocations';
-  checkLevel(metadata.state, levelOf(change), `changing ${what}`);
-}
-
-/** `checkQuorums` needs the id of each live voter. They record theirs moments after the level has risen. */
+/** `checkQuorums` needs the id of each live voter. They record theirs moments after their start. */
 function checkIdsRecorded({ metadata, peers }: Context): void {
   const { routing, spiffeIds } = metadata.state;
   const voters = [...routing.groups.values()].flatMap((group) => group.voters);

@@ -9,19 +9,19 @@ import { ManualMoves } from './manual-moves.js';
 import type { NodeLoad } from '../rebalancer/node-load.js';
 
 /** Node 1 holds two groups of 1,000 bytes. Node 2 holds none, and has a quota of 500 bytes. A split only begins. */
-function twoNodes({ hasOldClients = false, vshardBytes = 1 }) {
+function twoNodes({ vshardBytes = 1 }) {
   const node = { name: undefined, state: 'active', voter: true, versions: { min: 1, max: 1 }, spkiPins: [] } as const;
   const topology = [1, 2].reduce(
     (nodes, id) => withNode(nodes, { ...node, id, addresses: [`mem://n${id}:1`], incarnation: String(id).repeat(16) }),
     EMPTY_TOPOLOGY,
   );
   const routing = initialRoutingTable({ nodes: [1], dataGroups: 2, replicationFactor: 1 });
-  const founded = { clusterId: 'aa'.repeat(16), replicationFactor: 1, level: 3, targets: targetsOf(routing) };
+  const founded = { clusterId: 'aa'.repeat(16), replicationFactor: 1, targets: targetsOf(routing) };
   const view = new MetadataView({ ...EMPTY_METADATA, ...founded, topology, routing });
   const groups = [1, 2].map((group) => ({ group, writes: 0, reads: 0, bytes: 1_000, canFork: true }));
   const memory = { quotas: [{ quota: 'data', used: 0, limit: 500 }], replicas: new Map() };
   const loads: NodeLoad[] = [
-    { node: 1, labels: [], hears: [], cpu: 0, groups, hasOldClients },
+    { node: 1, labels: [], hears: [], cpu: 0, groups },
     { node: 2, labels: [], hears: [], cpu: 0, groups: [], memory },
   ];
   const proposed: MetadataEntry[] = [];
@@ -36,23 +36,12 @@ function twoNodes({ hasOldClients = false, vshardBytes = 1 }) {
     metadata,
     loads: { read: async () => loads },
     sizes: { of: async () => [vshardBytes, 0, 1_000 - vshardBytes] },
-    keyspaces: { withOlderClients: async () => [] },
     leaders: { nodeId: 1, leaderOf: () => 1, learnLeader: () => undefined, forwarders: () => [] },
     commands: { transferLeadership: async () => undefined },
     stopping: new AbortController().signal,
   });
   return { moves, proposed, view, metadata, loads };
 }
-
-test('while clients of release 0.1 are in use, a split or a migration needs force', async () => {
-  const { moves, proposed } = twoNodes({ hasOldClients: true });
-  const refusal = { code: 'InvalidArgument', outcome: 'definite', message: expect.stringContaining('release 0.1') };
-  await expect(moves.split(1, {})).rejects.toMatchObject(refusal);
-  await expect(moves.migrate(0, 2, {})).rejects.toMatchObject(refusal);
-  expect(proposed).toEqual([]);
-  await expect(moves.split(1, { force: true })).rejects.toThrow('proposed');
-  await expect(moves.migrate(0, 2, { force: true })).rejects.toThrow('proposed');
-});
 
 test('a vShard that would not fit on its node is refused before it is split off', async () => {
   const { moves, proposed } = twoNodes({ vshardBytes: 600 });

@@ -3,9 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, notReady, reasonOf, shutdown, toFlotillaError } from '@flotilla/errors/internal';
 import { groupOfVshard, METADATA_GROUP, type RoutingTable, type Split, VSHARD_COUNT } from '@flotilla/routing';
 import { leavingHalf, planMigration, vshardCounts, vshardsOfGroup } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
-import { checkLevel } from '../metadata/cluster-level.js';
 import { type MetadataView, sameVersions } from '../metadata/metadata-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
@@ -16,24 +14,15 @@ import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { cannotFork } from '../../host/split/group-splits.js';
 import { waitUntil } from '../../host/async/waits.js';
-import type { KeyspaceSurvey } from '../rebalancer/keyspace-survey.js';
-import { OLDER_CLIENT_MS } from '../rebalancer/keyspace-traffic.js';
 import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
 import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
 import { type LoadProvider, placementEntry } from '../rebalancer/rebalancer-parts.js';
 import { runningReplica } from '../rebalancer/split-plan.js';
-import { checkRebalanceLevel } from '../rebalancer/sweeper.js';
 import { isReplicated, replicationFactorEntry } from '../rebalancer/replication-factor.js';
 import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
 
-/** Options for `migrate`. */
-export interface MigrateOptions extends WaitOptions {
-  /** Split even though clients of release 0.1 are in use, whose ranges and watches then fail (default false). */
-  readonly force?: boolean | undefined;
-}
-
 /** Options for `split`. */
-export interface SplitOptions extends MigrateOptions {
+export interface SplitOptions extends WaitOptions {
   /** The vShards that leave (default: half of the group's). */
   readonly vshards?: readonly number[] | undefined;
 }
@@ -64,7 +53,6 @@ export interface ManualMovesOptions {
   readonly metadata: MetadataAuthority;
   readonly loads: LoadProvider;
   readonly sizes: Pick<VshardSizes, 'of'>;
-  readonly keyspaces: Pick<KeyspaceSurvey, 'withOlderClients'>;
   readonly leaders: LeaderFinder;
   readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
   /** Aborts when this node stops. */
@@ -90,17 +78,12 @@ export class ManualMoves {
 
   async split(group: number, { vshards: wanted, ...options }: SplitOptions): Promise<SplitResult> {
     const { state } = this.#options.view;
-    checkRebalanceLevel(state);
     const vshards = wanted === undefined ? leavingHalf(vshardsOfGroup(state.routing, group), []) : sorted(wanted);
     return { group, child: await this.#split(group, { vshards }, options), vshards };
   }
 
   /** Gives a keyspace a group of its own, and resolves to that. @param groupIn Finds its present group */
-  async isolate(
-    keyspace: number,
-    groupIn: (routing: RoutingTable) => number,
-    options: MigrateOptions,
-  ): Promise<number> {
+  async isolate(keyspace: number, groupIn: (routing: RoutingTable) => number, options: WaitOptions): Promise<number> {
     const { view } = this.#options;
     await this.#until(options, (now) => isAtRest(now, groupIn(now.routing)));
     const { routing } = view.state;
@@ -112,13 +95,11 @@ export class ManualMoves {
   }
 
   /** Resolves to the child. */
-  async #split(group: number, leaving: Leaving, { force = false, ...wait }: MigrateOptions): Promise<number> {
-    const { view, metadata, keyspaces } = this.#options;
+  async #split(group: number, leaving: Leaving, wait: WaitOptions): Promise<number> {
+    const { view, metadata } = this.#options;
     checkSplit(view.state, group, leaving);
     const loads = await this.#options.loads.read();
     this.#checkVoters(group, loads);
-    if (!force && leaving.keyspaces === undefined) checkClients(group, loads);
-    else if (!force) checkKeyspaceClients(await keyspaces.withOlderClients(loads));
     const { node: child, index } = await metadata.propose(splitEntry(group, leaving), wait);
     await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
     return child;
@@ -141,7 +122,7 @@ export class ManualMoves {
   }
 
   /** Moves a vShard to a node, then its leadership. */
-  async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
+  async migrate(vshard: number, node: number, options: WaitOptions): Promise<MigrationResult> {
     const result = await this.#moveData(vshard, node, options);
     // The data has moved even if this fails, as it may during an election.
     return this.transfer(result.group, node, options).then(
@@ -151,8 +132,7 @@ export class ManualMoves {
   }
 
   /** Each round starts from the present state, since the rebalancer may move the same group. */
-  async #moveData(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
-    checkRebalanceLevel(this.#options.view.state);
+  async #moveData(vshard: number, node: number, options: WaitOptions): Promise<MigrationResult> {
     checkVshard(vshard);
     const done: string[] = [];
     try {
@@ -169,7 +149,7 @@ export class ManualMoves {
   async #migrationStep(
     vshard: number,
     node: number,
-    options: MigrateOptions,
+    options: WaitOptions,
     done: string[],
   ): Promise<MigrationResult | undefined> {
     const { view, leaders } = this.#options;
@@ -213,7 +193,6 @@ export class ManualMoves {
     { wait: waits = false, ...wait }: ReplicationFactorOptions,
   ): Promise<void> {
     const { view, loads } = this.#options;
-    checkLevel(view.state, FeatureLevel.replicationFactorChanges, 'a change of the replication factor');
     for (let isSet = false; !isSet;) {
       const found = await loads.read();
       isSet = await this.#propose(replicationFactorEntry(view.state, found, factor), view.state, wait);
@@ -228,8 +207,7 @@ export class ManualMoves {
 
   /** Resolves when this node knows of the change too, so that its next operation goes by it. */
   async pause(isPaused: boolean, wait: WaitOptions): Promise<void> {
-    const { view, metadata } = this.#options;
-    checkLevel(view.state, FeatureLevel.maintenance, 'a pause of moves');
+    const { metadata } = this.#options;
     const { index } = await metadata.propose({ kind: 'pause', isPaused }, wait);
     await this.#until(wait, (now) => now.index >= index);
   }
@@ -259,26 +237,6 @@ export class ManualMoves {
       },
     });
   }
-}
-
-function checkClients(group: number, loads: readonly NodeLoad[]): void {
-  const nodes = loads.flatMap(({ node, hasOldClients }) => (hasOldClients === true ? node : []));
-  if (nodes.length === 0) return;
-  throw invalidArgument(
-    'force',
-    `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since ` +
-      'its start. A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then ' +
-      'split with --force',
-  );
-}
-
-function checkKeyspaceClients(nodes: readonly number[]): void {
-  if (nodes.length === 0) return;
-  throw invalidArgument(
-    'force',
-    `the keyspace was not moved: a client before release 0.7 has used node ${nodes.join(', ')} in the last ` +
-      `${OLDER_CLIENT_MS / 60_000} minutes, and could no longer reach it. Upgrade such clients, or use --force`,
-  );
 }
 
 /** Completed steps are not undone, so the failure is not definite. */

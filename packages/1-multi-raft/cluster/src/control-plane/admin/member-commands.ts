@@ -1,8 +1,6 @@
 import { aborted, check, checkOptions, type FlotillaError, invalidArgument, WHOLE } from '@flotilla/errors/internal';
 import { CORDON_DURATION, isSpiffeId, METADATA_GROUP, nodesInState } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
-import { checkCordonLevel, type CordonCommand } from '../members/cordons.js';
-import { checkDrainLevel } from '../members/drain-changes.js';
+import type { CordonCommand } from '../members/cordons.js';
 import { type AccessChange } from '../metadata/access-state.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
@@ -65,7 +63,6 @@ export class MemberCommands implements Members {
   async keep(node: number, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
     // A leader of an earlier release would not know the command.
-    checkDrainLevel(this.#options.view.state);
     await this.#options.decisions.decide({ kind: 'keep', node }, options);
   }
 
@@ -85,13 +82,12 @@ export class MemberCommands implements Members {
   async #changeCordon(command: CordonCommand, options: WaitOptions): Promise<void> {
     check('node', command.node, WHOLE);
     // A leader of an earlier release would not know the command.
-    checkCordonLevel(this.#options.view.state, command);
     await this.#options.decisions.decide(command, options);
   }
 
   async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
-    const { view, decisions, changeAccess } = this.#options;
+    const { changeAccess } = this.#options;
     const named = [...add, ...remove];
     if (named.some(isSpiffeId)) {
       if (!named.every(isSpiffeId)) throw invalidArgument('pin', 'change either keys or SPIFFE ids in one call');
@@ -99,9 +95,7 @@ export class MemberCommands implements Members {
       return;
     }
     for (const key of named) checkPin(key);
-    // Below that level, a removed key cannot be revoked.
-    const decide = view.state.level < FeatureLevel.accessState ? decisions.decide : changeAccess;
-    await decide({ kind: 'pin', node, add, remove }, options);
+    await changeAccess({ kind: 'pin', node, add, remove }, options);
   }
 
   #untilRemoved(node: number, signal: AbortSignal | undefined): Promise<unknown> {

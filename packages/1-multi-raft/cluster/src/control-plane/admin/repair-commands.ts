@@ -1,12 +1,10 @@
 import { aborted, FlotillaError, notReady } from '@flotilla/errors/internal';
 import { hasQuorum, METADATA_GROUP } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
 import { quorumLost } from '../metadata/cluster-errors.js';
-import { checkLevel } from '../metadata/cluster-level.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
@@ -80,7 +78,6 @@ export class RepairCommands {
     const answered = loads.map(({ node }) => node);
     const alive = new Set([...answered, ...loads.flatMap(({ hears }) => hears)]);
     checkMetadataQuorum(state, alive);
-    checkLevel(state, FeatureLevel.repairs, 'a repair');
     const findings = { state, alive, replicas: await this.#survey(answered, dataGroups(state), signal) };
     const plan = planRepair(findings, options.groups);
     // The newest log may be on a node that this one did not reach.

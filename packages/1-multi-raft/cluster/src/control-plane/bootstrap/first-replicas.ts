@@ -6,7 +6,7 @@ import { METADATA_GROUP, votersAtRest } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP } from '../control/member-requests.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import { raiseLevelWithout } from '../members/level-raising.js';
+import { raiseLevelAtOnce } from '../members/level-raising.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
 import type { ClusterChange } from '../metadata/cluster-change.js';
 import { simpleChange } from '../placement/placement-plan.js';
@@ -83,7 +83,7 @@ export class FirstReplicas {
       if (!metadata.acting) throw notReady('the leader of group 0 ends the founding');
       await this.#untilVotersKnowEachOther();
       // A voter that is down holds the level back, so it must rise before the first write.
-      if (hasAllSeeds) await raiseLevelWithout({ metadata, peers }, 0, config.maxClusterLevel);
+      if (hasAllSeeds) await raiseLevelAtOnce(this.#options);
     }
     const running = [...metadata.state.topology.nodes.values()].filter(({ id }) => peers.isAlive(id));
     const changes = running.map(({ id, incarnation }): ClusterChange => ({

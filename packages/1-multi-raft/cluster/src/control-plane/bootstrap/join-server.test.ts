@@ -1,6 +1,7 @@
 import type { NodeInfo } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
+import { levelCapabilities, SERVING_LEVEL } from '@flotilla/wire/internal';
 import { expect, test } from 'vitest';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
@@ -31,7 +32,7 @@ function from(address: string): RequestSender {
     clusterEpoch: 0,
     hostEpoch: 1,
     addresses: [],
-    capabilities: [],
+    capabilities: levelCapabilities(SERVING_LEVEL),
   };
   return { node: 0, hello, remote: { address, tls: undefined, loopback: true } };
 }

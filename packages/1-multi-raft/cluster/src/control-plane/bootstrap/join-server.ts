@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { METADATA_GROUP, nodeOfIncarnation } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire/internal';
+import { negotiateVersion, SERVING_LEVEL, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, wrongLeader } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -154,7 +154,7 @@ export class JoinServer {
 /** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
 function validateJoin(request: JoinRequest, from: RequestSender, state: MetadataState): ForwardedJoin {
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
-  validateLevel(understoodLevel(from.hello), 0, state.level);
+  validateLevel(understoodLevel(from.hello), 0, Math.max(state.level, SERVING_LEVEL));
   validateRequestedId(request.node.id, from.remote);
   const { tls } = from.remote;
   if (tls?.spiffeId === undefined) return { request, spkiPins: tls === undefined ? [] : [toHex(tls.spkiSha256)] };

@@ -1,3 +1,4 @@
+import { SERVING_LEVEL } from '@flotilla/wire/internal';
 import { GROUP_LIMITS, type GroupLimits } from '../../host/group/group-options.js';
 import {
   addresses,
@@ -117,8 +118,8 @@ export interface ClusterNodeConfig {
    */
   readonly splitRequestsPerSecond?: number;
   /**
-   * The highest cluster level that this node takes part in (default: the newest of its release). A lower one holds the
-   * whole cluster back, so that its nodes can still return to an earlier release. A cluster above it refuses the node.
+   * The highest cluster level that this node takes part in (default: the newest of its release). Level 11 holds the
+   * whole cluster back, so that its nodes can still return to release 0.11. A cluster above it refuses the node.
    */
   readonly maxClusterLevel?: number;
   /**
@@ -221,7 +222,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     default: 2_000,
   }),
   maxClusterLevel: integer('hold the cluster at this level, so that its nodes can return to an earlier release', {
-    min: 1,
+    min: SERVING_LEVEL,
     max: CLUSTER_LEVEL,
     default: CLUSTER_LEVEL,
   }),

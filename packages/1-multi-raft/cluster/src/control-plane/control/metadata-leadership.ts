@@ -1,12 +1,14 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { SERVING_LEVEL } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { isBelowServingLevel } from '../metadata/serving-gate.js';
 import type { Pass } from './reconcile-loop.js';
 
 /** Options for `MetadataLeadership`. */
@@ -23,7 +25,7 @@ export interface MetadataLeadershipOptions {
   readonly onEvent: ClusterEventListener;
 }
 
-/** Delay before a failed bump or founding is proposed again (ms). */
+/** Delay before a failed bump, founding or level is proposed again (ms). */
 const RETRY_MS = 50;
 /** Errors that are permanent until a restart. Retrying would keep a stopped process alive. */
 const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -36,7 +38,8 @@ const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 /**
  * Prepares a new leader of group 0 to act. It proposes an epoch bump in the turn of its election, so that the bump
- * precedes all other commands of its term. A founder then commits the initial state.
+ * precedes all other commands of its term. A founder then commits the initial state. Last, a cluster below
+ * `SERVING_LEVEL` is raised to it. Absent members cannot hold that back, since a member below it is refused.
  */
 export class MetadataLeadership {
   readonly #options: MetadataLeadershipOptions;
@@ -57,7 +60,7 @@ export class MetadataLeadership {
     this.#founded = { applied: (term) => this.#onFounded(term), failed };
   }
 
-  /** Whether this node leads group 0 and may act as its leader: its epoch bump and the founding are applied. */
+  /** Whether this node leads group 0 and may act as its leader: its bump, the founding and the level are applied. */
   get acting(): boolean {
     return this.#acting && !this.#options.stopping.aborted;
   }
@@ -91,8 +94,12 @@ export class MetadataLeadership {
     else this.#onFounded(term);
   }
 
+  /** Runs again after the entry of the level, which is refused if a node has joined since it was proposed. */
   #onFounded(term: number): void {
-    if (term === this.#term) this.#setActing(this.#options.applied().clusterId !== undefined);
+    const state = this.#options.applied();
+    if (term !== this.#term || state.clusterId === undefined) return;
+    if (!isBelowServingLevel(state)) this.#setActing(true);
+    else this.#propose({ kind: 'level', level: SERVING_LEVEL, nodes: state.topology.nodes.size }, this.#founded);
   }
 
   #onFailed(term: number, { code }: FlotillaError): void {

@@ -184,18 +184,14 @@ test('elections that never end in one group delay the balancing of the others on
 });
 
 test.for([
-  ['active', 8, true],
-  ['draining', 8, false],
-  ['active', 7, false],
-] as const)(
-  'transfers from a node that is %s, at level %i, are optional: %s',
-  async ([nodeState, level, isOptional]) => {
-    const [world, state] = [new VirtualWorld({ seed: 1 }), { ...stateOf(3, [nodeState, 'active', 'active']), level }];
-    const { optional } = startBalancer(world, state, new Map([1, 2, 3].map((group) => [group, 1])));
-    await world.advance(30_000);
-    expect([...optional]).toEqual([isOptional]);
-  },
-);
+  ['active', true],
+  ['draining', false],
+] as const)('transfers from a node that is %s are optional: %s', async ([nodeState, isOptional]) => {
+  const [world, state] = [new VirtualWorld({ seed: 1 }), stateOf(3, [nodeState, 'active', 'active'])];
+  const { optional } = startBalancer(world, state, new Map([1, 2, 3].map((group) => [group, 1])));
+  await world.advance(30_000);
+  expect([...optional]).toEqual([isOptional]);
+});
 
 test.for([
   { why: 'a move takes it out of the group', target: [3, 4], full: [], leader: 3 },
@@ -214,7 +210,7 @@ test.for([
 });
 
 test('a leader that a move takes out of its group may refuse a successor that declines to lead', async () => {
-  const [world, state] = [new VirtualWorld(), { ...stateOf(2, ['active', 'active', 'active']), level: 8 }];
+  const [world, state] = [new VirtualWorld(), stateOf(2, ['active', 'active', 'active'])];
   const targets = new Map(state.routing.groups);
   targets.set(1, { ...targets.get(1)!, voters: [1, 2] });
   const { optional } = startBalancer(world, { ...state, targets }, new Map([1, 3, 2].entries()));

@@ -2,7 +2,6 @@ import { sum } from '@flotilla/bytes/internal';
 import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
 import { isHeavy, type LoadThresholds, nodesInState, planLoadExchange } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -222,10 +221,10 @@ export class LeaderBalancer {
   }
 
   async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
-    const { runtime, commands, electionTimeoutMs, metadata } = this.#options;
+    const { runtime, commands, electionTimeoutMs } = this.#options;
     // A leader that is to leave may refuse too, or a voter that declines to lead would give the group back each time.
     // `PromotionPolicy` then ends the move without this transfer.
-    const isOptional = this.#eligible().has(from) && metadata.state.level >= FeatureLevel.tenants;
+    const isOptional = this.#eligible().has(from);
     this.#transferring.set(group, Infinity);
     try {
       await commands.transferLeadership(from, group, to, isOptional ? { isOptional } : {});

@@ -1,12 +1,10 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import { nodesInState } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
-import { checkLevel } from '../metadata/cluster-level.js';
 import { isStalePlan, memberOf } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { DecidingLeader } from './drain-changes.js';
@@ -31,12 +29,6 @@ export function countedServers({ topology, routing }: MetadataState, isAlive: (n
   );
 }
 
-/** @throws {FlotillaError} IncompatibleVersion below cluster level 7, or 8 for a cordon with a duration */
-export function checkCordonLevel(state: MetadataState, { kind }: CordonCommand): void {
-  if (kind === 'timed-cordon') checkLevel(state, FeatureLevel.maintenance, 'a cordon with a duration');
-  else checkLevel(state, FeatureLevel.cordons, 'a cordon');
-}
-
 /**
  * Sets or lifts an operator's cordon, as the leader of group 0. It takes the place of the node's earlier one. Lifting
  * also ends the cordon of a slow node, until it is found slow again.
@@ -54,7 +46,6 @@ export async function decideCordon(
   for (;;) {
     metadata.checkActing();
     const { state } = metadata;
-    checkCordonLevel(state, command);
     memberOf(state.topology, node);
     const isSet = state.cordons.get(node) === reason;
     if (isSet && state.cordonEnds.get(node) === untilMs) return { node: 0, index: state.index };

@@ -1,12 +1,10 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupTarget, planReturn } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberDecision } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
-import { levelMismatch } from '../metadata/cluster-errors.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { NodeFacts } from '../placement/placement-plan.js';
 import { withTargets } from './gradual-departure.js';
@@ -29,8 +27,7 @@ export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {
  * Cancels the removal of a node. It keeps its remaining replicas; those that have moved return only if the rebalancer
  * decides so. Does nothing for a node that is not being removed.
  *
- * @throws {FlotillaError} InvalidArgument for an unknown or removed node, IncompatibleVersion below cluster level 2, or
- * the proposal's error
+ * @throws {FlotillaError} InvalidArgument for an unknown or removed node, or the proposal's error
  */
 export async function cancelRemoval(node: number, leader: DecidingLeader, wait: WaitOptions): Promise<MemberDecision> {
   const state = leader.metadata.state;
@@ -40,7 +37,6 @@ export async function cancelRemoval(node: number, leader: DecidingLeader, wait: 
     throw invalidArgument('node', reason);
   }
   if (info.state !== 'draining') return { node: 0, index: state.index };
-  checkDrainLevel(state);
   const { topology, routing } = state;
   const entry = {
     kind: 'placement' as const,
@@ -53,37 +49,12 @@ export async function cancelRemoval(node: number, leader: DecidingLeader, wait: 
   return { node: 0, index };
 }
 
-/**
- * The state from which the removal of a draining node is planned anew, for another replacement. Undefined: nothing has
- * to change.
- *
- * @throws {FlotillaError} IncompatibleVersion below cluster level 2
- */
-export function beforeDrain(state: MetadataState, node: number, replacement: number): MetadataState | undefined {
-  // A repeated command changes nothing, so it works at any level.
-  if (state.level < FeatureLevel.drainChanges && isReplacedBy(state, node, replacement)) return undefined;
-  checkDrainLevel(state);
+/** The state from which the removal of a draining node is planned anew, for another replacement. */
+export function beforeDrain(state: MetadataState, node: number): MetadataState {
   return { ...state, targets: withTargets(state.targets, targetsWith(state, node)) };
-}
-
-function isReplacedBy({ routing, targets }: MetadataState, node: number, replacement: number): boolean {
-  return [...routing.groups.values()].every(
-    ({ group, voters }) => !voters.includes(node) || targets.get(group)?.voters.includes(replacement) === true,
-  );
 }
 
 function targetsWith({ topology, targets, routing, replicationFactor }: MetadataState, id: number): GroupTarget[] {
   const node = topology.nodes.get(id);
   return node === undefined ? [] : planReturn({ targets, table: routing, node, replicationFactor });
-}
-
-/** @throws {FlotillaError} IncompatibleVersion */
-export function checkDrainLevel({ level }: MetadataState): void {
-  if (level >= FeatureLevel.drainChanges) return;
-  throw levelMismatch(
-    FeatureLevel.drainChanges,
-    level,
-    `a removal can be changed once the cluster is at level ${FeatureLevel.drainChanges}, and it is at ${level}. Nothing was changed; upgrade all ` +
-      'nodes first (flotilla status names those that are missing)',
-  );
 }

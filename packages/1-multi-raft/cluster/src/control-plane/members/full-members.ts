@@ -1,5 +1,4 @@
 import { nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../control/peers.js';
@@ -46,13 +45,13 @@ export class FullMembers {
   report(own: QuotaReport | undefined): void {
     const isUnchanged = (own === undefined) === (this.#own === undefined);
     this.#own = own;
-    if (!isUnchanged) for (const node of this.#recipients()) this.#sendReport(node);
+    if (!isUnchanged) for (const node of this.#peers.connected()) this.#sendReport(node);
   }
 
   /** A member connected. Its earlier report is void, and it may have missed this node's. */
   connected(node: number): void {
     this.#full.delete(node);
-    if (this.#own !== undefined && this.#recipients().includes(node)) this.#sendReport(node);
+    if (this.#own !== undefined && this.#peers.connected().includes(node)) this.#sendReport(node);
   }
 
   /** Records the report of another member. */
@@ -69,19 +68,12 @@ export class FullMembers {
   /** A connected voter of the group that is out of memory. */
   voterOf(group: number): FullMember | undefined {
     if (this.#full.size === 0 || !this.#groups.hasGroup(group)) return undefined;
-    const connected = this.#recipients();
+    const connected = this.#peers.connected();
     for (const node of this.#groups.status(group).members) {
       const report = this.#full.get(node);
       if (report !== undefined && connected.includes(node)) return { node, ...report };
     }
     return undefined;
-  }
-
-  /** Connected members that understand the report. */
-  #recipients(): readonly number[] {
-    const understands = (node: number): boolean =>
-      (this.#peers.understoodLevelOf(node) ?? 0) >= FeatureLevel.quotaReports;
-    return this.#peers.connected().filter(understands);
   }
 
   #sendReport(node: number): void {

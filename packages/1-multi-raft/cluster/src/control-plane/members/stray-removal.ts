@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -119,10 +118,10 @@ export class StrayRemoval {
 
   async #remove(node: number, replacement: number): Promise<void> {
     const decisions = this.#decisions;
-    const { level, topology } = this.#context.metadata.state;
+    const { topology } = this.#context.metadata.state;
     // The server came back with its disk while the stray was replacing it.
     const isBack = replacement < node && topology.nodes.get(replacement)?.state === 'draining';
-    if (isBack && level >= FeatureLevel.drainChanges) await decisions.decideHere({ kind: 'keep', node: replacement });
+    if (isBack) await decisions.decideHere({ kind: 'keep', node: replacement });
     if (this.#votes(node)) {
       try {
         await decisions.decideHere({ kind: 'replace', node, replacement });

@@ -36,7 +36,7 @@ export function hasRevokedIds({ certificates }: AccessState): boolean {
   return [...certificates].some(isSpiffeId);
 }
 
-/** A change that needs `FeatureLevel.spiffeIds`. */
+/** A change of SPIFFE ids. */
 export type SpiffeChange =
   /** Revokes ids, and keys with them. */
   | { readonly kind: 'revoke-ids'; readonly ids: readonly string[]; readonly pins: readonly string[] }

@@ -19,10 +19,10 @@ function topologyOf(...nodes: Partial<NodeInfo>[]) {
 
 test('a level needs the support of every member, including disconnected and draining ones', () => {
   const topology = topologyOf({}, {}, {}, { state: 'draining' });
-  const outlook = (levels: Record<number, number>) => levelSupport(topology, 3, (node) => levels[node]);
-  expect(outlook({ 1: 3, 2: 3, 3: 4, 4: 3 })).toEqual({ level: 3, heldBackBy: [] });
-  expect(outlook({ 1: 3, 2: 2, 3: 3, 4: 3 })).toEqual({ level: 2, heldBackBy: [2] });
-  expect(outlook({ 1: 3, 2: 2, 3: 3 })).toEqual({ level: 1, heldBackBy: [2, 4] });
+  const outlook = (levels: Record<number, number>) => levelSupport(topology, 13, (node) => levels[node]);
+  expect(outlook({ 1: 13, 2: 13, 3: 14, 4: 13 })).toEqual({ level: 13, heldBackBy: [] });
+  expect(outlook({ 1: 13, 2: 12, 3: 13, 4: 13 })).toEqual({ level: 12, heldBackBy: [2] });
+  expect(outlook({ 1: 13, 2: 12, 3: 13 })).toEqual({ level: 11, heldBackBy: [2, 4] });
 });
 
 test('removed nodes do not hold the level back, and non-voting nodes only while connected', () => {

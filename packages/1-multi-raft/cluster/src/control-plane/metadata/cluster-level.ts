@@ -1,12 +1,11 @@
 import type { ClusterTopology } from '@flotilla/routing';
-import { levelMismatch } from './cluster-errors.js';
+import { SERVING_LEVEL } from '@flotilla/wire/internal';
 
 /**
  * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the
- * previous release cannot read, and ask `mayUse` before such a thing is written. The features of each level are listed
- * in feature-levels.ts of the package `wire`.
+ * previous release cannot read, and ask `mayUse` before such a thing is written.
  */
-export const CLUSTER_LEVEL = 11;
+export const CLUSTER_LEVEL = 12;
 
 /** The cluster level that the members support. */
 export interface LevelSupport {
@@ -17,8 +16,8 @@ export interface LevelSupport {
 }
 
 /**
- * The highest level up to `wanted` that every member understands. A voter that is not connected might run any release,
- * so it holds the level back. A node that never votes counts only while it is connected.
+ * The highest level up to `wanted` that every member understands. A voter that is not connected might run the previous
+ * release, so it holds the level back. A node that never votes counts only while it is connected.
  *
  * @param understoodBy The level that a connected node named in its hello; undefined: it is not connected
  */
@@ -31,21 +30,10 @@ export function levelSupport(
   const heldBackBy: number[] = [];
   for (const { id, state, voter } of topology.nodes.values()) {
     if (state === 'decommissioned') continue;
-    const understood = understoodBy(id) ?? (voter ? 1 : wanted);
+    const understood = understoodBy(id) ?? (voter ? SERVING_LEVEL : wanted);
     if (understood >= wanted) continue;
     level = Math.min(level, understood);
     heldBackBy.push(id);
   }
   return { level, heldBackBy };
-}
-
-/** @throws {FlotillaError} IncompatibleVersion if the cluster is below the level that `operation` needs */
-export function checkLevel({ level }: { readonly level: number }, needed: number, operation: string): void {
-  if (level >= needed) return;
-  throw levelMismatch(
-    needed,
-    level,
-    `${operation} needs cluster level ${needed}, and the cluster is at level ${level}. Nothing was changed; upgrade ` +
-      'all nodes first (flotilla status names those that are missing)',
-  );
 }

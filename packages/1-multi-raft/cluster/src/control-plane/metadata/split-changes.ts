@@ -1,8 +1,6 @@
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, type RoutingTable, type Split, VSHARD_COUNT } from '@flotilla/routing';
 import { vshardCounts, withChild, withSplitRouted } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
-import { checkLevel } from './cluster-level.js';
 import type { Changed } from './metadata-changes.js';
 import type { SplitEntry } from './metadata-entry.js';
 import { APPLIED } from './metadata-result.js';
@@ -61,7 +59,6 @@ export function checkSplit(state: MetadataState, parent: number, { vshards, keys
   if (state.hasDatabases) throw invalidArgument('group', 'a cluster with databases does not split its groups');
   if (isSplitting(state, parent)) throw notReady(`group ${parent} is already being split`);
   if (keyspaces === undefined) checkVshards(state.routing, parent, vshards);
-  else checkLevel(state, FeatureLevel.keyspaceSplits, 'a split between keyspaces');
   if (!hasRoomForGroup(state))
     throw invalidArgument(
       'group',

@@ -1,7 +1,6 @@
 import { type FlotillaError, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Timer } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import type { GroupObserver } from '../../host/group/group-observer.js';
@@ -25,6 +24,7 @@ import type { Pass } from '../control/reconcile-loop.js';
 import { KnownGenerations } from '../leaders/known-generations.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { isBelowServingLevel } from '../metadata/serving-gate.js';
 import { LeaderlessGroups } from '../progress/leaderless-groups.js';
 import { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
@@ -121,7 +121,7 @@ export class ClusterMember {
     this.#generationKeeper = new GenerationKeeper({
       groups,
       runtime,
-      isSupported: () => view.state.level >= FeatureLevel.sessionGenerations,
+      isHeld: () => isBelowServingLevel(view.state),
       scanned: (led) => this.generations.announce(led),
     });
     const replicas = new ReplicaKeeper({
@@ -146,7 +146,7 @@ export class ClusterMember {
     };
     this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
-    const { loads, sizes, keyspaces } = rebalancer;
+    const { loads, sizes } = rebalancer;
     const changeAccess = serveAccessChanges({
       runtime,
       config,
@@ -159,7 +159,7 @@ export class ClusterMember {
     this.admin = {
       changeAccess,
       members: new MemberCommands({ view, leaders, decisions, changeAccess }),
-      moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, keyspaces, stopping }),
+      moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, stopping }),
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
     };
     this.vshards = new VshardRequests({ ...context, leaders });

@@ -1,6 +1,5 @@
 import { Role } from '@flotilla/raft-core';
 import { fittingGroups, METADATA_GROUP } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { HeartbeatPayload, HostState } from '../../host/peers/host-liveness.js';
@@ -51,8 +50,6 @@ export interface ControlPlaneOptions
     Pick<FirstReplicasOptions, 'surveySeeds'>,
     Pick<ThirdVoterWaitOptions, 'isRestart'>,
     Registration {
-  /** Whether `restore` or `recover` wrote this node's storage. */
-  readonly isRestored: boolean;
   readonly replicas: ReplicaKeeper;
   readonly firstSnapshots: FirstSnapshots;
 }
@@ -128,7 +125,7 @@ export class ControlPlane implements GroupObserver {
     const measured = (loads: readonly NodeLoad[]): void => {
       balancer.noteDisks(loads);
       const { state } = metadata;
-      const change = state.level < FeatureLevel.cordons ? undefined : slow.judge(state, loads, runtime.now());
+      const change = slow.judge(state, loads, runtime.now());
       if (change === undefined) return;
       // If this fails, the next sweep decides again.
       metadata.propose({ kind: 'cordon', ...change, topologyVersion: state.topology.version }).catch(() => undefined);
@@ -180,7 +177,7 @@ export class ControlPlane implements GroupObserver {
       (pass) => rebalancer.reconcile(pass),
       (pass) => strays.reconcile(pass),
       endCordons(context),
-      raiseClusterLevel(context, options.isRestored),
+      raiseClusterLevel(context),
     ];
     this.#options = options;
     this.#preference = preference;

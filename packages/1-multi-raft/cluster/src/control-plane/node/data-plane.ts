@@ -1,7 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
@@ -94,8 +93,7 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers, checks: Progra
 }
 
 function holdersOf({ routing }: MetadataState, group: number, peers: Peers): number[] {
-  const understands = (node: number): boolean => (peers.understoodLevelOf(node) ?? 0) >= FeatureLevel.healing;
-  return routing.groups.get(group)?.voters.filter((node) => node !== peers.nodeId && understands(node)) ?? [];
+  return routing.groups.get(group)?.voters.filter((node) => node !== peers.nodeId && peers.isReachable(node)) ?? [];
 }
 
 function snapshotting({ config }: DataPlaneOptions): Partial<SnapshotOptions> {

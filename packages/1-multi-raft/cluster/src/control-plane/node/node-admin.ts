@@ -10,13 +10,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { checkChange, checkedProposal } from '../../host/options/argument-checks.js';
-import type {
-  MigrateOptions,
-  MigrationResult,
-  ReplicationFactorOptions,
-  SplitOptions,
-  SplitResult,
-} from '../admin/manual-moves.js';
+import type { MigrationResult, ReplicationFactorOptions, SplitOptions, SplitResult } from '../admin/manual-moves.js';
 import type { RepairOptions, RepairResult } from '../admin/repair-commands.js';
 import type { Handover } from '../leaders/leadership-handover.js';
 import type { Members } from '../members/members.js';
@@ -105,7 +99,7 @@ export abstract class NodeAdmin extends NodeGroups {
    * or as `rebalance` does.
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
-    checkChange('split', options, { vshards: LIST, force: FLAG });
+    checkChange('split', options, { vshards: LIST });
     return this.#lifecycle.requireWriter().admin.moves.split(group, options);
   }
 
@@ -113,8 +107,8 @@ export abstract class NodeAdmin extends NodeGroups {
    * Gives a vShard a group of its own, and moves one of its replicas to a node. Rejects as `split` does, or with
    * QuotaExceeded if it does not fit. A failure after the split has the outcome `unknown`.
    */
-  async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
-    checkChange('migrate', options, { force: FLAG });
+  async migrate(vshard: number, node: number, options: WaitOptions = {}): Promise<MigrationResult> {
+    checkChange('migrate', options);
     return this.#lifecycle.requireWriter().admin.moves.migrate(vshard, node, options);
   }
 

@@ -106,7 +106,7 @@ export abstract class NodeGroups extends NodeView {
 
   /** Asks for a linearizable read of a group, on its leader or a follower; its outcome goes to `sink`. */
   submitRead(group: number, sink: ReadSink, slot: number): void {
-    const refusal = this.#lifecycle.refusal();
+    const refusal = this.#lifecycle.readRefusal();
     if (refusal === undefined) this.#groups().submitRead(group, sink, slot);
     else sink.failed(slot, refusal);
   }
@@ -148,6 +148,8 @@ export abstract class NodeGroups extends NodeView {
   /** Resolves with the read index once this node has applied it. A read of the state machine is then linearizable. */
   async readIndex(group: number, options?: WaitOptions): Promise<number> {
     checkWait(options);
+    const refusal = this.#lifecycle.readRefusal();
+    if (refusal !== undefined) throw refusal;
     return this.#groups().readIndex(group, options);
   }
 

@@ -5,7 +5,7 @@ import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, INCARNATION_BYTES } from '@flotilla/wire/internal';
+import { INCARNATION_BYTES, SERVING_LEVEL } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import { Observers } from '../../host/group-set/observers.js';
@@ -27,6 +27,7 @@ import { METADATA_PULL } from '../control/member-requests.js';
 import type { ClusterEvent, ClusterEventName } from '../events/cluster-event.js';
 import { Lifecycle, lifecycleDetail } from '../events/lifecycle.js';
 import { MetadataView } from '../metadata/metadata-view.js';
+import { isBelowServingLevel, LEVEL_RISE } from '../metadata/serving-gate.js';
 import { ClientTraffic } from '../rebalancer/own-load.js';
 import { ClusterMember } from './cluster-member.js';
 import type { ResolvedNodeOptions } from './node-options.js';
@@ -242,7 +243,6 @@ export class NodeLifecycle extends Lifecycle {
       hostEpoch: this.hostEpoch,
       addresses: this.addresses,
       isRestart: this.#record.clusterId !== undefined,
-      isRestored: this.#record.recovery !== undefined,
       view: this.view,
       epoch: this.epoch,
       links: this.links,
@@ -256,7 +256,8 @@ export class NodeLifecycle extends Lifecycle {
       onEvent: this.#emit,
       surveySeeds: () => this.#seeds.survey(),
       ready: () => {
-        if (isBeingFounded(this.view.state)) this.to({ phase: 'bootstrapping', waitingFor: FIRST_REPLICAS });
+        if (isBelowServingLevel(this.view.state)) this.to({ phase: 'bootstrapping', waitingFor: LEVEL_RISE });
+        else if (isBeingFounded(this.view.state)) this.to({ phase: 'bootstrapping', waitingFor: FIRST_REPLICAS });
         else this.to({ phase: 'ready', nodes: memberCount(this.view.state) });
       },
       failed: (error) => void this.stopAfter(error),
@@ -303,7 +304,7 @@ export class NodeLifecycle extends Lifecycle {
         hostEpoch: this.hostEpoch,
         addresses: this.addresses,
         levelMax: this.config.maxClusterLevel,
-        clusterLevel: this.view.state.level,
+        clusterLevel: Math.max(this.view.state.level, SERVING_LEVEL),
       }),
       serve: (from, body, signal) => this.requests.serve(from, body, signal),
       ...livenessCallbacks(() => this.member?.liveness),
@@ -328,8 +329,6 @@ export class NodeLifecycle extends Lifecycle {
   }
 
   #onClient(connection: Connection): void {
-    // An old client holds splits back, which must not be in a stranger's power.
-    if (connection.remote.anonymous !== true) this.traffic.connected(decodeHello(connection.remoteHello));
     if (this.#acceptClient !== undefined) this.#acceptClient(connection);
     else connection.destroy(this.#notMember());
   }
@@ -390,10 +389,15 @@ export class NodeLifecycle extends Lifecycle {
     return this.requireMember();
   }
 
-  /** Like `refusal`, for writes, which also wait for the first replicas of a new cluster. */
+  /** Like `refusal`, for reads, which also wait for the cluster's level. */
+  readRefusal(): FlotillaError | undefined {
+    return this.refusal() ?? (isBelowServingLevel(this.view.state) ? notReady(LEVEL_RISE) : undefined);
+  }
+
+  /** Like `readRefusal`, for writes, which also wait for the first replicas of a new cluster. */
   writeRefusal(): FlotillaError | undefined {
     if (this.state.phase === 'ready') return undefined;
-    return this.refusal() ?? (isBeingFounded(this.view.state) ? notReady(FIRST_REPLICAS) : undefined);
+    return this.readRefusal() ?? (isBeingFounded(this.view.state) ? notReady(FIRST_REPLICAS) : undefined);
   }
 
   #notMember(): FlotillaError {

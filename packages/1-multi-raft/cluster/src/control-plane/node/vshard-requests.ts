@@ -1,9 +1,8 @@
 import { blob, struct, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidConfig, notReady } from '@flotilla/errors/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { queryChecked } from '../../host/group/machine-checks.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
@@ -70,8 +69,6 @@ export class VshardRequests {
     const { group } = request;
     return throughVoters(this.#options, { group, leader: leaders.leaderOf(group), voters }, (node) => {
       if (node === peers.nodeId) return this.#answer(kind, request);
-      if ((peers.understoodLevelOf(node) ?? FeatureLevel.forwardedRequests) < FeatureLevel.forwardedRequests)
-        throw earlierRelease(node);
       return peers.call(node, kind, request, { group });
     });
   }
@@ -96,9 +93,4 @@ export class VshardRequests {
     if (moved !== undefined) throw moved;
     return machine;
   }
-}
-
-function earlierRelease(node: number): FlotillaError {
-  const message = `node ${node} does not take calls of other nodes. Upgrade all nodes, without a lower maxClusterLevel`;
-  return incompatibleVersion(`cluster level ${FeatureLevel.forwardedRequests}`, 'a lower level', message);
 }

@@ -8,7 +8,6 @@ import {
 } from '@flotilla/raft-core';
 import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
 import type { RunningAhead } from '../../host/running-ahead.js';
 import type { ControlContext } from '../control/control-context.js';
@@ -58,8 +57,7 @@ export class PromotionPolicy implements LearnerPromotion {
     const { state } = view;
     const isUp = (node: number): boolean => peers.isReachable(node) && peers.isAlive(node);
     const live = caughtUp.filter(isUp);
-    const mayReplace = (voter: number): boolean =>
-      state.level < FeatureLevel.catchUpRequests || !isUp(voter) || this.#learners.isReady(group, learner);
+    const mayReplace = (voter: number): boolean => !isUp(voter) || this.#learners.isReady(group, learner);
     const led = {
       group,
       leader: peers.nodeId,

@@ -1,6 +1,5 @@
 import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { wrongLeader } from '../../host/errors.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ControlContext } from '../control/control-context.js';
@@ -90,13 +89,12 @@ export class ReplicaCommands {
    * @throws Timeout, GroupStopped
    */
   async catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
-    const { peers, view } = this.#options;
-    if (view.state.level < FeatureLevel.catchUpRequests) return;
+    const { peers } = this.#options;
     try {
       if (node === peers.nodeId) await this.#catchUpHere(group, signal);
       else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
     } catch (error) {
-      // An older node does not know the request. The caller's next step reports other failures better.
+      // The caller's next step reports other failures better.
       if (isFlotillaError(error, 'Timeout') || isFlotillaError(error, 'GroupStopped')) throw error;
     }
   }

@@ -1,5 +1,4 @@
 import { type GroupPlacement, nodesInState, votersMax } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -151,8 +150,7 @@ export class ThirdPlaces {
 
   /** Only the rebalancer gives out a free place after a join, and only to a node that it can dial. */
   #getsPlaces(): boolean {
-    const { view, peers } = this.#options;
-    return view.state.level >= FeatureLevel.rebalancing && this.#votingMembers().includes(peers.nodeId);
+    return this.#votingMembers().includes(this.#options.peers.nodeId);
   }
 
   #votingMembers(): number[] {

@@ -1,4 +1,4 @@
-import { flag, list, nothing, struct, sum, varint } from '@flotilla/bytes/internal';
+import { list, struct, sum, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { KeyspaceTraffic } from './keyspace-traffic.js';
@@ -18,7 +18,6 @@ const RATE_SECONDS = 100;
 /** A group is measured again once its bytes have changed by this share. */
 const REMEASURE_CHANGE = 0.1;
 
-/** These need cluster level 7. */
 const KEYSPACE_SIZES: RequestKind<number, readonly KeyspaceShare[]> = {
   id: RequestId.KeyspaceSizes,
   name: 'sizes of keyspaces',
@@ -29,12 +28,6 @@ const KEYSPACE_RATES: RequestKind<number, readonly KeyspaceShare[]> = {
   ...KEYSPACE_SIZES,
   id: RequestId.KeyspaceRates,
   name: 'requests of keyspaces',
-};
-const OLDER_CLIENTS: RequestKind<undefined, boolean> = {
-  id: RequestId.OlderClients,
-  name: 'clients that cannot follow a keyspace',
-  question: nothing,
-  answer: flag,
 };
 
 /** Asks the nodes how the named keyspaces of a group are used. A node that does not answer counts for nothing. */
@@ -48,7 +41,6 @@ export class KeyspaceSurvey {
     this.#traffic = traffic;
     context.peers.handle(KEYSPACE_SIZES, (group, _from, signal) => this.#ownSizes(group, signal));
     context.peers.handle(KEYSPACE_RATES, (group) => this.#ownRates(group));
-    context.peers.handle(OLDER_CLIENTS, () => this.#hasOlderClients());
   }
 
   /**
@@ -81,13 +73,6 @@ export class KeyspaceSurvey {
     return Array.from(rates, ([keyspace, weight]) => ({ keyspace, weight })).sort((a, b) => a.keyspace - b.keyspace);
   }
 
-  /** The nodes that clients before release 0.7 use. */
-  async withOlderClients(loads: readonly NodeLoad[]): Promise<number[]> {
-    const answers = loads.map(({ node }) => this.#ask(node, OLDER_CLIENTS, undefined, () => this.#hasOlderClients()));
-    const found = await Promise.all(answers);
-    return loads.flatMap(({ node }, at) => (found[at] === true ? [node] : []));
-  }
-
   #ask<Q, A>(node: number, kind: RequestKind<Q, A>, question: Q, own: () => Promise<A>): Promise<A | undefined> {
     const { peers } = this.#context;
     // A node that does not answer counts as unknown, and the next sweep asks again.
@@ -107,10 +92,6 @@ export class KeyspaceSurvey {
 
   #ownRates(group: number): Promise<readonly KeyspaceShare[]> {
     return Promise.resolve(sharesOf(this.#traffic.rates(group, this.#context.runtime.now()), RATE_SECONDS));
-  }
-
-  #hasOlderClients(): Promise<boolean> {
-    return Promise.resolve(this.#traffic.hasOlderClients(this.#context.runtime.now()));
   }
 }
 

@@ -2,8 +2,6 @@
 const WINDOW_MS = 10_000;
 /** Keyspaces of one group that a window counts. */
 const KEYSPACES_MAX = 65_536;
-/** A client that cannot follow a keyspace is expected back for this long after its connection has ended (ms). */
-export const OLDER_CLIENT_MS = 300_000;
 
 /** Requests by group and keyspace. */
 type Counts = Map<number, Map<number, number>>;
@@ -13,8 +11,6 @@ export class KeyspaceTraffic {
   /** The present window, and the two before it. */
   #windows: [Counts, Counts, Counts] = [new Map(), new Map(), new Map()];
   #window = 0;
-  #olderClients = 0;
-  #olderClientLeftMs = -Infinity;
 
   count(group: number, keyspace: number, nowMs: number): void {
     const [groups] = this.#windowsAt(nowMs);
@@ -41,19 +37,5 @@ export class KeyspaceTraffic {
       this.#windows = [new Map(), this.#windows[0], this.#windows[1]];
     this.#window = window;
     return this.#windows;
-  }
-
-  /** A client before release 0.7 has connected. It computes the group of a keyspace from its id. */
-  olderClientCame(): void {
-    this.#olderClients++;
-  }
-
-  olderClientLeft(nowMs: number): void {
-    this.#olderClients--;
-    this.#olderClientLeftMs = nowMs;
-  }
-
-  hasOlderClients(nowMs: number): boolean {
-    return this.#olderClients > 0 || nowMs - this.#olderClientLeftMs < OLDER_CLIENT_MS;
   }
 }

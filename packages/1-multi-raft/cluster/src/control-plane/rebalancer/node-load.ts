@@ -15,7 +15,6 @@ import {
 } from '@flotilla/bytes/internal';
 import type { NodeMemory } from '@flotilla/routing';
 import type { DiskUsage } from '@flotilla/storage';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { StoppedReplica } from '../../host/healing/replica-healing.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 
@@ -57,8 +56,8 @@ export interface NodeLoad {
   readonly groups: readonly GroupTotals[];
   /** Requests by vShard since the node was started (default: none). */
   readonly requests?: readonly number[] | undefined;
-  /** Whether a client that cannot follow a split has connected since the node was started (default false). */
-  readonly hasOldClients?: boolean | undefined;
+  /** A flag of the message that no node sets or reads. */
+  readonly unused?: boolean | undefined;
   /** Its quotas, and what each replica counts against them (default: unknown). */
   readonly memory?: NodeMemory | undefined;
   /** Its free disk space, and what each replica takes: snapshot or folder, and log (default: unknown). */
@@ -126,7 +125,7 @@ const LOAD = struct<Omit<NodeLoad, 'memory' | 'fileBytes' | keyof Health | keyof
   ),
   groups: list(GROUP_TOTALS),
   requests: withDefault(list(varint), []),
-  hasOldClients: withDefault(flag, false),
+  unused: withDefault(flag, false),
 });
 
 const ROUNDED_UP = convert(varint, Number, Math.ceil);
@@ -135,19 +134,12 @@ const MEMORY = struct<NodeMemory>({
   replicas: mapOf(varint, mapOf(QUOTA_NAME, ROUNDED_UP)),
 });
 
-/** Asks a node for its load. Needs cluster level 2. */
+/** Asks a node for the part of its load that needs no measurement. */
 export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   id: RequestId.NodeLoad,
   name: 'load of a node',
   question: nothing,
   answer: LOAD,
-};
-
-/** Like `NODE_LOAD`, but the answer also has the node's memory, if the node measures it. */
-export const NODE_LOAD_WITH_MEMORY: RequestKind<undefined, NodeLoad> = {
-  ...NODE_LOAD,
-  id: RequestId.NodeLoadWithMemory,
-  answer: merge(LOAD, struct<Pick<NodeLoad, 'memory'>>({ memory: optional(MEMORY) })),
 };
 
 const STOPPED_REPLICA = struct<StoppedReplica>({
@@ -163,13 +155,6 @@ const HEALTH = struct<Health>({
   freezes: withDefault(varint, 0),
   cannotWrite: withDefault(flag, false),
 });
-
-/** Like `NODE_LOAD_WITH_MEMORY`, but the answer also has the node's disk, its stopped replicas and its speed. */
-export const NODE_LOAD_WITH_HEALTH: RequestKind<undefined, NodeLoad> = {
-  ...NODE_LOAD,
-  id: RequestId.NodeLoadWithHealth,
-  answer: merge(NODE_LOAD_WITH_MEMORY.answer, HEALTH),
-};
 
 const COPIES = struct<Copies>({
   otherDiskBytes: withDefault(varint, 0),
@@ -191,27 +176,12 @@ const COPIES = struct<Copies>({
   unsteady: withDefault(list(varint), []),
 });
 
-/** Like `NODE_LOAD_WITH_HEALTH`, but the answer also says how copies of replicas advance. */
-export const NODE_LOAD_WITH_COPIES: RequestKind<undefined, NodeLoad> = {
-  ...NODE_LOAD,
-  id: RequestId.NodeLoadWithCopies,
-  answer: merge(NODE_LOAD_WITH_HEALTH.answer, COPIES),
-};
+const MEASURED_MEMORY = struct<Pick<NodeLoad, 'memory'>>({ memory: optional(MEMORY) });
+const FILES = struct<Pick<NodeLoad, 'fileBytes'>>({ fileBytes: optional(mapOf(varint, varint)) });
 
-/** Like `NODE_LOAD_WITH_COPIES`, but the answer also has the sizes of the replicas' files. */
-export const NODE_LOAD_WITH_FILES: RequestKind<undefined, NodeLoad> = {
+/** Asks a node to measure its whole load: also its memory, its disk, its health, its copies and its files. */
+export const FULL_NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   ...NODE_LOAD,
-  id: RequestId.NodeLoadWithFiles,
-  answer: merge(
-    NODE_LOAD_WITH_COPIES.answer,
-    struct<Pick<NodeLoad, 'fileBytes'>>({ fileBytes: optional(mapOf(varint, varint)) }),
-  ),
+  id: RequestId.FullNodeLoad,
+  answer: merge(merge(merge(merge(LOAD, MEASURED_MEMORY), HEALTH), COPIES), FILES),
 };
-
-/** The fullest request for its load that a node of this level understands. */
-export function loadRequestFor(level: number): RequestKind<undefined, NodeLoad> {
-  if (level >= FeatureLevel.fileReports) return NODE_LOAD_WITH_FILES;
-  if (level >= FeatureLevel.copyReports) return NODE_LOAD_WITH_COPIES;
-  if (level >= FeatureLevel.healing) return NODE_LOAD_WITH_HEALTH;
-  return level >= FeatureLevel.memoryReports ? NODE_LOAD_WITH_MEMORY : NODE_LOAD;
-}

@@ -1,7 +1,6 @@
 import { FILL, METADATA_GROUP, type NodeMemory, VSHARD_COUNT } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { DiskUsage, MachineFolders } from '@flotilla/storage';
-import { FeatureLevel, type Hello, understoodLevel } from '@flotilla/wire/internal';
 import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ControlContext } from '../control/control-context.js';
@@ -19,16 +18,10 @@ const DISK_WAIT_MS = 500;
 export class ClientTraffic {
   /** Requests by vShard. A counter wraps at 2^32. */
   readonly requests: Uint32Array = new Uint32Array(VSHARD_COUNT);
-  /** Whether a client has connected whose ranges and watches cannot follow a split. */
-  hasOldClients: boolean = false;
   readonly keyspaces: KeyspaceTraffic = new KeyspaceTraffic();
 
   count(vshard: number): void {
     this.requests[vshard] = (this.requests[vshard] ?? 0) + 1;
-  }
-
-  connected(hello: Hello): void {
-    if (understoodLevel(hello) < FeatureLevel.rebalancing) this.hasOldClients = true;
   }
 }
 
@@ -96,7 +89,6 @@ export class OwnLoad {
       cpu: this.#cpuShare(),
       groups: groups.loads().map((load) => this.#totals(load, groupBytes.get(load.group) ?? 0)),
       requests: [...traffic.requests],
-      hasOldClients: traffic.hasOldClients,
       memory: memory(),
       disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
       ...space,

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type Codec } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
-import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
+import { NODE_LOAD, type NodeLoad } from './node-load.js';
 import { REBALANCE } from './sweep-report.js';
 
 import * as fc from 'fast-check';
@@ -21,7 +21,7 @@ const load: fc.Arbitrary<NodeLoad> = fc.record({
   hears: fc.uniqueArray(fc.integer({ min: 1, max: 99 })).map((ids) => ids.toSorted((a, b) => a - b)),
   cpu: fc.integer({ min: 0, max: 1_000 }).map((share) => share / 1_000),
   requests: fc.array(fc.nat()),
-  hasOldClients: fc.boolean(),
+  unused: fc.boolean(),
   groups: fc.array(
     fc.record({
       group: count,
@@ -43,19 +43,6 @@ describe('the codecs of the rebalancer', () => {
       }),
       { seed: 14 },
     );
-  });
-
-  test('the memory of a node round-trips, with stable bytes', async () => {
-    const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
-    await fc.assert(
-      fc.property(load, fc.boolean(), (each, isKnown) => {
-        const sent = isKnown ? { ...each, memory } : each;
-        expect(roundTrip(NODE_LOAD_WITH_MEMORY.answer, sent)).toEqual(sent);
-      }),
-    );
-    const writer = new ByteWriter(16);
-    NODE_LOAD_WITH_MEMORY.answer.write(writer, { node: 7, labels: [], hears: [], cpu: 0, groups: [], memory });
-    expect([...writer.take()]).toEqual([7, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 113, 5, 9, 1, 2, 1, 1, 113, 4]);
   });
 
   test('questions and reports round-trip', () => {

@@ -43,7 +43,6 @@ function grownCluster(): MetadataState {
     topology,
     routing,
     targets,
-    level: 2,
   };
 }
 
@@ -101,25 +100,15 @@ class Sweeps {
 
 describe('files', () => {
   /** Groups 1 and 2 have large files. */
-  function sweepsAt(level: number): Sweeps {
+  function withFiles(): Sweeps {
     const fileBytes = new Map([1, 2].map((group) => [group, 1e8]));
     const loads = [1, 2, 3, 4].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups: [], fileBytes }));
     const sweeps = new Sweeps({ loads: { read: async () => loads } });
-    sweeps.state = { ...sweeps.state, level };
     return sweeps;
   }
 
-  test('are weighed from cluster level 10', async () => {
-    expect((await sweepsAt(10).sweep()).moves).toContainEqual(expect.objectContaining({ reason: 'size', to: 4 }));
-  });
-
-  test('are not weighed while a node may run release 0.9, and the remark says so', async () => {
-    const sweeps = sweepsAt(9);
-    expect(new Set((await sweeps.sweep()).moves.map(({ reason }) => reason))).toEqual(new Set(['even']));
-    const routing = initialRoutingTable({ nodes: [1, 2, 3, 4], dataGroups: 8, replicationFactor: 3 });
-    const groups = new Map([...routing.groups, ...[...sweeps.state.targets].filter(([group]) => group === 0)]);
-    sweeps.state = { ...sweeps.state, routing: { ...routing, groups }, targets: groups };
-    expect((await sweeps.sweep()).remark).toBe('files are not weighed below cluster level 10');
+  test('are weighed', async () => {
+    expect((await withFiles().sweep()).moves).toContainEqual(expect.objectContaining({ reason: 'size', to: 4 }));
   });
 });
 
@@ -296,12 +285,6 @@ describe('a sweep', () => {
     expect(new Set(moves.map(({ reason }) => reason))).toEqual(new Set(['even']));
   });
 
-  test('is skipped below cluster level 2', async () => {
-    const sweeps = new Sweeps();
-    sweeps.state = { ...sweeps.state, level: 1 };
-    expect(await sweeps.sweep()).toMatchObject({ outcome: 'skipped', remark: expect.stringContaining('upgrade') });
-  });
-
   test('moves one group at a time while a node is busy', async () => {
     const sweeps = new Sweeps();
     sweeps.nodes.set(2, 0.95);
@@ -439,13 +422,13 @@ test('a sweep whose plan is stale when it reaches the log is skipped, and does n
 
 describe('a group that is too large', () => {
   function withLargeGroup(
-    { hasOldClients = false, canFork = true, isShortOfMemory = false, stoppedOn = 0 },
+    { canFork = true, isShortOfMemory = false, stoppedOn = 0 },
     options: Partial<RebalancerLoopOptions> = {},
   ) {
     const groups = [{ group: 5, writes: 0, reads: 0, bytes: 2_000, canFork, isShortOfMemory }];
     const loads = [1, 2, 3].map((node) => {
       const stopped = node === stoppedOn ? [{ group: 5, forMs: 0, healing: 'reopening' as const }] : [];
-      return { node, labels: [], hears: [], cpu: 0, groups, hasOldClients, stopped };
+      return { node, labels: [], hears: [], cpu: 0, groups, stopped };
     });
     const dispatcher = { dispatch: async () => undefined, split: async () => undefined };
     return new Sweeps({ splitBytes: 1_000, loads: { read: async () => loads }, dispatcher, ...options });
@@ -476,9 +459,8 @@ describe('a group that is too large', () => {
     expect((await withLargeGroup({ stoppedOn: 2 }).sweep()).split).toBeUndefined();
   });
 
-  test('stays whole while clients cannot follow, memory is short, or its state machine cannot fork', async () => {
+  test('stays whole while memory is short, or its state machine cannot fork', async () => {
     expect((await withLargeGroup({ isShortOfMemory: true }).sweep()).outcome).toBe('nothing');
-    expect((await withLargeGroup({ hasOldClients: true }).sweep()).remark).toContain('clients of release 0.1');
     expect((await withLargeGroup({ canFork: false }).sweep()).outcome).toBe('nothing');
   });
 });

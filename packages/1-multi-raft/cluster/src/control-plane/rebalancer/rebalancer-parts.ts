@@ -4,7 +4,7 @@ import type { ControlContext } from '../control/control-context.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { splitEntry } from '../metadata/split-changes.js';
-import { loadRequestFor, type NodeLoad } from './node-load.js';
+import { FULL_NODE_LOAD, type NodeLoad } from './node-load.js';
 import type { OwnLoad } from './own-load.js';
 import type { PlannedSplit } from './split-plan.js';
 
@@ -92,8 +92,7 @@ export function withReplacedParts(own: RebalancerParts, replace: ReplaceRebalanc
 /** Asks all live members in parallel. A node that does not answer is left out: it keeps its replicas and gets none. */
 async function collectLoads({ peers }: ControlContext, own: OwnLoad): Promise<readonly NodeLoad[]> {
   const alive = peers.connected().filter((node) => peers.isAlive(node));
-  const ask = (node: number): Promise<NodeLoad> =>
-    peers.call(node, loadRequestFor(peers.understoodLevelOf(node) ?? 0), undefined);
+  const ask = (node: number): Promise<NodeLoad> => peers.call(node, FULL_NODE_LOAD, undefined);
   const answers = await Promise.allSettled(alive.map(ask));
   return [await own.measure(), ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))];
 }

@@ -1,7 +1,6 @@
 import { sum } from '@flotilla/bytes/internal';
 import { isShortOfMemory, METADATA_GROUP, newcomers, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
@@ -9,19 +8,12 @@ import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
-import {
-  NODE_LOAD,
-  NODE_LOAD_WITH_COPIES,
-  NODE_LOAD_WITH_FILES,
-  NODE_LOAD_WITH_HEALTH,
-  NODE_LOAD_WITH_MEMORY,
-  type NodeLoad,
-} from './node-load.js';
+import { NODE_LOAD, FULL_NODE_LOAD, type NodeLoad } from './node-load.js';
 import { OwnLoad, type OwnLoadOptions } from './own-load.js';
 import { SweepSchedule } from './rebalancer-loop.js';
 import { defaultParts, type LoadProvider, type ReplaceRebalancerParts, withReplacedParts } from './rebalancer-parts.js';
 import { REBALANCE, type RebalanceQuestion, SweepLog, type SweepReport } from './sweep-report.js';
-import { checkRebalanceLevel, type RebalancerLoopOptions, type RebalancerMetrics, Sweeper } from './sweeper.js';
+import { type RebalancerLoopOptions, type RebalancerMetrics, Sweeper } from './sweeper.js';
 import { VshardSizes } from './vshard-sizes.js';
 
 /** This much data fits any server, so a joining one need not be asked for its memory first (bytes). */
@@ -81,9 +73,8 @@ export class Rebalancer {
     this.#sweeper = new Sweeper(sweeping);
     this.#schedule = new SweepSchedule(sweeping, this.#sweeper);
     onAbort(options.stopping, () => (this.#sweeper.metrics.up = 0));
-    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY]) peers.handle(kind, () => Promise.resolve(own.read()));
-    for (const kind of [NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_COPIES, NODE_LOAD_WITH_FILES])
-      peers.handle(kind, () => own.measure());
+    peers.handle(NODE_LOAD, () => Promise.resolve(own.read()));
+    peers.handle(FULL_NODE_LOAD, () => own.measure());
     this.#askLeader = serveOnLeader(options, REBALANCE, (question) => this.#answerHere(question));
   }
 
@@ -145,11 +136,11 @@ export class Rebalancer {
     // No sweep may have measured the disk yet. The targets are read afterwards, so that they are current when the join
     // is proposed.
     const { labels, groups, disk, stopped = [], restoring = [] } = await this.#own.measure();
-    const { level, targets, replicationFactor, movesPaused } = metadata.state;
+    const { targets, replicationFactor, movesPaused } = metadata.state;
     const free = [...targets.values()].filter(
       ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
     );
-    if (level < FeatureLevel.memoryReports || free.length === 0) return false;
+    if (free.length === 0) return false;
     if (movesPaused || this.#own.isMeasuring) return true;
     const isWhole = (group: number): boolean =>
       !restoring.includes(group) && stopped.every((replica) => replica.group !== group);
@@ -180,7 +171,6 @@ export class Rebalancer {
    */
   async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     // A leader of an earlier release would not know the question.
-    checkRebalanceLevel(this.#options.metadata.state);
     return this.#askLeader(question, wait);
   }
 

@@ -1,6 +1,5 @@
 import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { type GroupTarget, hasQuorum, isSettled, nodesInState, planReplicaCount } from '@flotilla/routing/internal';
 import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { factorRefusal } from '../metadata/entry-refusal.js';
@@ -44,7 +43,7 @@ export function replicationFactorEntry(
     replicationFactor: factor,
     topologyVersion: state.topology.version,
     routingVersion: state.routing.version,
-    targets: state.level < FeatureLevel.cordons ? targets : targets.filter(isShrinking),
+    targets: targets.filter(isShrinking),
   };
 }
 

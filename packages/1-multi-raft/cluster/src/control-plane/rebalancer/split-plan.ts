@@ -9,7 +9,6 @@ import {
   vshardCounts,
   vshardsOfGroup,
 } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { mostPreferred } from '../leaders/leader-preference.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { hasRoomForGroup, isAtRest, targetOf } from '../metadata/split-changes.js';
@@ -46,7 +45,7 @@ export interface SplitFindings extends SplitThresholds {
   readonly requests: readonly number[];
   /** By group, with the requests for its keyspaces (default: none). */
   readonly rates?: ReadonlyMap<number, GroupRates>;
-  readonly keyspaces?: Pick<KeyspaceSurvey, 'sizes' | 'rates' | 'withOlderClients'> | undefined;
+  readonly keyspaces?: Pick<KeyspaceSurvey, 'sizes' | 'rates'> | undefined;
   /** Groups that moved or split lately. */
   readonly cooling: ReadonlySet<number>;
   /** Groups that elect a leader (default: none). */
@@ -60,34 +59,21 @@ const TOLERANCE = 0.2;
 /** A split must take away at least this share of the group's requests, or of `splitBytes`. */
 const RELIEF_MIN = 0.2;
 
-/**
- * The next split, or why a due one must wait; undefined if none is due, or none would help. Equal findings give equal
- * plans.
- */
-export async function planSplit(
-  findings: SplitFindings,
-): Promise<PlannedSplit | { readonly obstacle: string } | undefined> {
+/** The next split; undefined if none is due, or none would help. Equal findings give equal plans. */
+export async function planSplit(findings: SplitFindings): Promise<PlannedSplit | undefined> {
   const { state, loads, cooling, leaderless } = findings;
   const groups = dataGroups(state);
   // Programs may rely on a single data group: it has one revision for all keys.
   if (groups.length < 2 || state.splits.length > 0 || !hasRoomForGroup(state)) return undefined;
-  let keyspaces = state.level >= FeatureLevel.keyspaceSplits ? findings.keyspaces : undefined;
-  let obstacle: string | undefined;
   for (const group of groups) {
     const replicas = targetOf(state, group).voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
     if (cooling.has(group) || leaderless?.has(group) === true || !isAtRest(state, group) || !canSplit) continue;
     const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
-    let split = await splitOf({ ...findings, keyspaces }, group, bytes);
-    const older = split?.keyspaces === undefined ? [] : ((await keyspaces?.withOlderClients(loads)) ?? []);
-    if (older.length > 0) {
-      obstacle = `the keyspaces of group ${group} are not split while clients before release 0.7 use node ${older.join(', ')}`;
-      keyspaces = undefined;
-      split = await splitOf({ ...findings, keyspaces }, group, bytes);
-    }
+    const split = await splitOf(findings, group, bytes);
     if (split !== undefined) return split;
   }
-  return obstacle === undefined ? undefined : { obstacle };
+  return undefined;
 }
 
 /** What a node reports of its replica, unless that has stopped. A stopped one keeps its size, but cannot fork. */

@@ -6,7 +6,7 @@ import {
   type PlanScope,
   ReplicaPlan,
 } from '@flotilla/routing/internal';
-import { FeatureLevel, type NodeReport } from '@flotilla/wire/internal';
+import type { NodeReport } from '@flotilla/wire/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import { eachOf } from './each-of.js';
@@ -117,14 +117,8 @@ function withoutMoves(findings: SweepFindings, input: ReplicaPlanInput, replicas
 /** @param counts The number of replicas on each server */
 function evennessText({ state, loads }: SweepFindings, counts: readonly number[], plan: ReplicaPlan): string {
   const hasFiles = [...fileBytesOf(state, loads).values()].some((bytes) => bytes > 0);
-  if (hasFiles && !weighsFiles(state)) return `files are not weighed below cluster level ${FeatureLevel.fileReports}`;
   if (Math.max(...counts) - Math.min(...counts) <= 1 && plan.hasEvenFiles) return 'placement is even';
   return `placement is as even as ${hasFiles ? 'the sizes of the groups, ' : ''}memory and failure domains allow`;
-}
-
-/** A node of an earlier release reports no files. As the leader of group 0, it would also undo the moves for files. */
-function weighsFiles({ level }: MetadataState): boolean {
-  return level >= FeatureLevel.fileReports;
 }
 
 function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPlanInput {
@@ -142,7 +136,7 @@ function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPl
     leaders,
     leaderless,
     sizes: findings.sizes,
-    fileBytes: weighsFiles(state) ? fileBytesOf(state, loads) : undefined,
+    fileBytes: fileBytesOf(state, loads),
     writes: new Map([...rates].map(([group, { writes }]) => [group, writes])),
     cooling,
     movingMax,

@@ -1,13 +1,12 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { newcomers, type PlanScope } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel, type NodeReport } from '@flotilla/wire/internal';
+import type { NodeReport } from '@flotilla/wire/internal';
 import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { LeaderFinder } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
-import { levelMismatch } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { PAUSED_REMARK } from '../placement/move-pause.js';
@@ -310,7 +309,7 @@ export class Sweeper {
   async #split(findings: SweepFindings, idle: SweepReport, dryRun: boolean): Promise<SweepReport> {
     const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0, leaderPreference = [] } = this.#options;
     const { loads } = findings;
-    const planned = await planSplit({
+    const split = await planSplit({
       ...findings,
       keyspaces: this.#options.keyspaces,
       requests: this.#requests.rates,
@@ -319,13 +318,7 @@ export class Sweeper {
       leaderPreference,
       sizesOf: (group, bytes) => this.#sizesOf(group, bytes, loads),
     });
-    if (planned === undefined || dispatcher.split === undefined) return idle;
-    if ('obstacle' in planned) return { ...idle, remark: `${idle.remark}; ${planned.obstacle}` };
-    const split = planned;
-    if (loads.some(({ hasOldClients }) => hasOldClients === true)) {
-      const remark = `${idle.remark}; group ${split.group} is not split while clients of release 0.1 are in use`;
-      return { ...idle, remark };
-    }
+    if (split === undefined || dispatcher.split === undefined) return idle;
     if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
     // An election may have begun while the group was measured.
     const electing = this.#options.gate.electing().filter((group) => !findings.leaderless.has(group));
@@ -347,10 +340,7 @@ export class Sweeper {
 
   /** The reason to skip a sweep now, if any. */
   #skipReason(): string | undefined {
-    const { metadata } = this.#options;
-    if (!metadata.acting) return 'this node does not lead group 0';
-    const { level } = metadata.state;
-    return level < FeatureLevel.rebalancing ? belowLevel(level) : undefined;
+    return this.#options.metadata.acting ? undefined : 'this node does not lead group 0';
   }
 
   /** Discards measurements from before another node led group 0. */
@@ -392,14 +382,4 @@ function leadersOf({ routing }: MetadataState, leaders: Pick<LeaderFinder, 'lead
       return leader === undefined ? [] : [[group, leader]];
     }),
   );
-}
-
-function belowLevel(level: number): string {
-  return `the cluster is at level ${level}, and ${FeatureLevel.rebalancing} is needed: upgrade all nodes first`;
-}
-
-/** @throws {FlotillaError} IncompatibleVersion */
-export function checkRebalanceLevel({ level }: MetadataState): void {
-  if (level >= FeatureLevel.rebalancing) return;
-  throw levelMismatch(FeatureLevel.rebalancing, level, belowLevel(level));
 }

@@ -1,6 +1,5 @@
 import { list, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import { type NodeLoad, totalsOn } from './node-load.js';
@@ -28,7 +27,7 @@ export class VshardSizes {
     const bytesOn = (node: number): number => totalsOn(loads, node, group)?.bytes ?? 0;
     const [node] = loads
       .map((load) => load.node)
-      .filter((each) => bytesOn(each) > 0 && (peers.understoodLevelOf(each) ?? 0) >= FeatureLevel.memoryReports)
+      .filter((each) => bytesOn(each) > 0 && peers.isReachable(each))
       .toSorted((a, b) => bytesOn(b) - bytesOn(a));
     if (node === undefined) return undefined;
     const asked = node === peers.nodeId ? this.#measure(group) : peers.call(node, VSHARD_SIZES, group);

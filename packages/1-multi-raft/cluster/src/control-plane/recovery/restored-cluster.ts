@@ -5,12 +5,12 @@ import { createRoutingTable, EMPTY_TOPOLOGY, votersAtRest, withNode } from '@flo
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog, SnapshotStore } from '@flotilla/storage';
 import { WIRE_VERSIONS } from '@flotilla/wire';
-import { CLUSTER_ID_BYTES, FeatureLevel, INCARNATION_BYTES, nextIncarnation } from '@flotilla/wire/internal';
+import { CLUSTER_ID_BYTES, SERVING_LEVEL, INCARNATION_BYTES, nextIncarnation } from '@flotilla/wire/internal';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot } from '../../host/state-machine.js';
 import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
-import { type AccessState, EMPTY_ACCESS, hasRevokedIds, isEmptyAccess } from '../metadata/access-state.js';
+import { type AccessState, EMPTY_ACCESS } from '../metadata/access-state.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
@@ -35,7 +35,7 @@ export interface RestoreClusterOptions extends RestoredNode {
   readonly replicationFactor: number;
   /** The data group of each vShard. */
   readonly vshards: readonly number[];
-  /** Where named keyspaces have moved (default: nowhere). That raises the level. */
+  /** Where named keyspaces have moved (default: nowhere). */
   readonly keyspaces?: readonly KeyspaceMove[] | undefined;
   /**
    * The state of each data group, in the form of its state machine's snapshot, and the nodes that get it (default: the
@@ -51,9 +51,7 @@ export interface RestoreClusterOptions extends RestoredNode {
    * Without it, the cluster gets a new id.
    */
   readonly replaces?: string;
-  /** The cluster level that the data needs (default 1). Nodes of earlier releases can then not join. */
-  readonly level?: number;
-  /** Token keys and revocations (default none). They raise the level to the one that they need. */
+  /** Token keys and revocations (default none). */
   readonly access?: AccessState | undefined;
 }
 
@@ -77,14 +75,7 @@ const FIRST = { index: 1, term: 1 };
  * `groups`.
  */
 export async function restoreCluster(options: RestoreClusterOptions): Promise<string> {
-  const {
-    runtime,
-    replaces,
-    replicationFactor,
-    others = [],
-    level = EMPTY_METADATA.level,
-    access = EMPTY_ACCESS,
-  } = options;
+  const { runtime, replaces, replicationFactor, others = [], access = EMPTY_ACCESS } = options;
   const randomBytes = (length: number): Uint8Array => runtime.randomBytes(length);
   const writers: NodeWriter[] = [];
   for (const node of [options, ...others]) writers.push(await openWriter(node, randomBytes));
@@ -106,7 +97,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     ...EMPTY_METADATA,
     index: FIRST.index,
     clusterId,
-    level: Math.max(level, levelFor(access), routing.keyspaces === undefined ? 0 : FeatureLevel.keyspaceSplits),
+    level: SERVING_LEVEL,
     access,
     replicationFactor,
     topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
@@ -124,11 +115,6 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     await finishStaged(catalog, snapshots, { ...record, ...membership });
   }
   return clusterId;
-}
-
-function levelFor(access: AccessState): number {
-  if (hasRevokedIds(access)) return FeatureLevel.spiffeIds;
-  return isEmptyAccess(access) ? EMPTY_METADATA.level : FeatureLevel.accessState;
 }
 
 async function openWriter(node: RestoredNode, randomBytes: (length: number) => Uint8Array): Promise<NodeWriter> {

@@ -1,6 +1,5 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { Peers } from '../control/peers.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import { isMajority } from '../placement/placement-plan.js';
@@ -24,7 +23,7 @@ export class RestartFence {
     this.#runtime = runtime;
     this.#view = view;
     this.#peers = peers;
-    this.#untilMs = view.state.level < FeatureLevel.repairs ? 0 : runtime.now() + TIMEOUT_ELECTIONS * electionTimeoutMs;
+    this.#untilMs = runtime.now() + TIMEOUT_ELECTIONS * electionTimeoutMs;
   }
 
   mayVote(group: number): boolean {

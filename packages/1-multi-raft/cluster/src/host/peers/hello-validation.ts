@@ -9,7 +9,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
-import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire/internal';
+import { type Hello, isLaterIncarnation, SERVING_LEVEL, understoodLevel } from '@flotilla/wire/internal';
 import { nodeIdCollision, unknownIncarnation, wrongCluster } from '../errors.js';
 
 /** The identity in this node's hello. */
@@ -116,12 +116,13 @@ export function belowLevel(
   understood: number,
 ): FlotillaError<'IncompatibleVersion'> {
   const who = node === 0 ? 'the node that asks to join' : `node ${node}`;
-  return incompatibleVersion(
-    `cluster level ${clusterLevel}`,
-    `cluster level ${understood}`,
-    `the cluster is at level ${clusterLevel}, and ${who} takes part up to level ${understood}. ` +
-      'Run it with the release of the other nodes, and without a lower maxClusterLevel',
-  );
+  const problem =
+    understood < SERVING_LEVEL
+      ? `${who} runs a release before 0.11, or has a maxClusterLevel below ${SERVING_LEVEL}. A rolling upgrade works only ` +
+        'from 0.11: stop all members, and start them with this release'
+      : `the cluster is at level ${clusterLevel}, and ${who} takes part up to level ${understood}. ` +
+        'Run it with the release of the other nodes, and without a lower maxClusterLevel';
+  return incompatibleVersion(`cluster level ${clusterLevel}`, `cluster level ${understood}`, problem);
 }
 
 /**

@@ -85,7 +85,6 @@ export class PeerLinks {
       attach: (events) => void (this.#loop = events),
       send: (node, frame, priority) => this.send(node, frame, priority),
       flowOf: (node) => this.flowOf(node),
-      understoodLevelOf: (node) => this.understoodLevelOf(node),
       openSnapshotStream: (node, header, signal) => this.#openStream(node, header, signal),
       breakAll: (error) => this.#breakAll(error),
     };

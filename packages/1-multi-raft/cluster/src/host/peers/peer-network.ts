@@ -18,8 +18,6 @@ export interface PeerNetwork {
   sendNow?(node: number, frame: Uint8Array, priority?: FramePriority): boolean;
   /** The measurements of the node's connection; undefined without one. */
   flowOf(node: number): ConnectionFlow | undefined;
-  /** The cluster level that a connected node understands. Optional. */
-  understoodLevelOf?(node: number): number | undefined;
   /** Whether the replica of a group may take messages and snapshots from a node. Optional. */
   mayHear?(node: number, group: number): boolean;
   /** The leader of a group that this node does not hold counts it as a member. Optional. */

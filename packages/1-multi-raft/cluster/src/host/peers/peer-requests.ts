@@ -13,7 +13,7 @@ import type { RemoteIdentity } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { EpochMark, PeerEvent } from './peer-network.js';
 
-/** Numbers of the kinds of request between nodes, on the wire: stable, and never reused. */
+/** Numbers of the kinds of request between nodes, on the wire: stable, and never reused, also where a row has gone. */
 export const RequestId = {
   Join: 1,
   MetadataPropose: 2,
@@ -34,7 +34,6 @@ export const RequestId = {
   ForwardRebalance: 17,
   CatchUp: 18,
   ReplicaSurvey: 19,
-  NodeLoadWithMemory: 20,
   VshardSizes: 21,
   MachineCode: 22,
   StateHash: 23,
@@ -58,16 +57,13 @@ export const RequestId = {
   MachineIndexes: 48,
   SessionGenerations: 54,
   SnapshotForRebuild: 60,
-  NodeLoadWithHealth: 61,
-  NodeLoadWithCopies: 65,
-  NodeLoadWithFiles: 66,
+  FullNodeLoad: 66,
   BackupCheck: 70,
   BackupPause: 71,
   BackupConfirm: 72,
   BackupKeep: 73,
   KeyspaceSizes: 80,
   KeyspaceRates: 81,
-  OlderClients: 82,
   SqliteCopy: 90,
   SqliteRehearsal: 91,
   SqliteRuntime: 92,

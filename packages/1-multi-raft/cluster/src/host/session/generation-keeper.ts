@@ -14,8 +14,8 @@ const SCAN_MS = 1_000;
 export interface GenerationKeeperOptions {
   readonly groups: HostedGroups;
   readonly runtime: Runtime;
-  /** Whether all replicas can read the entry of a generation. */
-  readonly isSupported: () => boolean;
+  /** Whether the groups must get no entry yet. */
+  readonly isHeld?: () => boolean;
   /** Called after each check, with the generation of each led group that has one. */
   readonly scanned?: (generations: ReadonlyMap<number, number>) => void;
 }
@@ -43,7 +43,7 @@ export class GenerationKeeper implements Disposable {
 
   #scheduleScan(): void {
     this.#timer = this.#options.runtime.setTimer(SCAN_MS, () => {
-      if (this.#options.isSupported()) this.#scan();
+      if (this.#options.isHeld?.() !== true) this.#scan();
       this.#scheduleScan();
     });
   }

@@ -15,7 +15,7 @@ const ENTRY: Codec<readonly ExpiredSession[]> = /* @__PURE__ */ prefixed(
   EXPIRED_SESSIONS,
 );
 
-/** Each session loses its results up to its `sequence`. Needs `FeatureLevel.erasure`. */
+/** Each session loses its results up to its `sequence`. */
 export function encodeResultErasure(sessions: readonly ExpiredSession[]): Uint8Array {
   return encode(ENTRY, sessions);
 }

@@ -3,7 +3,7 @@ import { notReady, unexpectedResponse } from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import type { StoredSnapshot } from '@flotilla/storage';
-import { FeatureLevel, type SnapshotStreamAnswer } from '@flotilla/wire/internal';
+import type { SnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
 import { asError, wrongLeader } from '../errors.js';
 import { progressOf } from '../group-set/group-reports.js';
@@ -250,7 +250,8 @@ export class SnapshotSender {
 
   async #transfer(request: SnapshotRequest, running: Running): Promise<SnapshotStreamAnswer> {
     const { group, message } = request;
-    const isStreamed = this.#streamsTo(group, message.to);
+    // Any other machine on disk must get no checkpoint while it is read, so its log would grow for the whole transfer.
+    const isStreamed = group.machine.runningAhead !== undefined;
     if (isStreamed) running.source = this.#interrupted.takeStreamed(group, message.to);
     running.index = streamedOf(running)?.title.index;
     // A replica that has stopped may begin with an empty folder.
@@ -281,15 +282,6 @@ export class SnapshotSender {
     const answer = await sendFrom(transfer, offset);
     if (answer.status !== 'resume' || answer.offset > source.size) return answer;
     return sendFrom(transfer, answer.offset);
-  }
-
-  /**
-   * Any other machine on disk must get no checkpoint while it is read, so its log would grow for the whole transfer.
-   */
-  #streamsTo({ machine }: Group, peer: number): boolean {
-    // Without a connection the attempt fails anyway, and must not write a copy first.
-    const level = this.#context.peers.understoodLevelOf?.(peer) ?? Infinity;
-    return machine.runningAhead !== undefined && level >= FeatureLevel.streamedSnapshots;
   }
 
   /** The snapshot of the interrupted transfer, if that still serves the peer, or else one of the present state. */

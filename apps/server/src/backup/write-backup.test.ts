@@ -164,16 +164,6 @@ describe('a stale backup', () => {
   });
 });
 
-test('on older servers, a backup into a stream starts again if a group splits meanwhile', async () => {
-  await using fixture = await Fixture.start({ maxClusterLevel: 5 });
-  const split = async (count: number): Promise<unknown> => count === 1 && (await fixture.cluster.client.admin.split(1));
-  expect(await fixture.backup({ consistency: 'linearizable' }, split)).toEqual({
-    keys: KEYS,
-    groups: 2,
-    unreachable: [],
-  });
-});
-
 test('a backup says by the wall clock when each key expires, also after a split, and never too early', async () => {
   await using fixture = await Fixture.start();
   const { world, cluster } = fixture;
@@ -190,12 +180,6 @@ test('a backup says by the wall clock when each key expires, also after a split,
     expect(Math.min(...lateMs)).toBeGreaterThanOrEqual(0);
     expect(Math.max(...lateMs)).toBeLessThan(1_000);
   }
-});
-
-test('a backup of a cluster below level 3 has the format that release 0.2 reads', async () => {
-  await using fixture = await Fixture.start({ maxClusterLevel: 2 });
-  await fixture.backup({ consistency: 'linearizable' });
-  expect(fixture.last.version).toBe(1);
 });
 
 test('a backup holds the token keys and revocations, also those that a server has missed', async () => {

@@ -33,10 +33,9 @@ test('keys and revocations hold on all servers at once, from the first moment af
   expect(knownBy(survivor.node)).toEqual(EXPECTED);
 });
 
-test('a private key, an unknown key id and a cluster below level 3 are refused', async () => {
-  const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 1, maxClusterLevel: 2 } });
+test('a private key and an unknown key id are refused', async () => {
+  const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 1 } });
   const { tokens } = (await cluster.connect()).admin;
   await expect(cluster.settle(tokens.addKey(JSON.stringify({ ...KEY, d: 'd' })))).rejects.toThrow('a private key');
   await expect(cluster.settle(tokens.removeKey('k'))).rejects.toThrow('no token key has this id');
-  await expect(cluster.settle(tokens.addKey(KEY))).rejects.toThrow(/IncompatibleVersion.*needs cluster level 3/);
 });

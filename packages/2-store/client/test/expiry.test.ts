@@ -1,14 +1,12 @@
-import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import { expect, test } from 'vitest';
 import { KvWorld } from '../../kv/test/kv-world.js';
 import { compare, FlotillaClient, op } from '../src/index.js';
 
 const HOUR = 3_600_000;
 
-async function start(names: string, level: number = CLUSTER_LEVEL): Promise<{ world: KvWorld; db: FlotillaClient }> {
-  const world = new KvWorld({ config: { numGroups: 1, maxClusterLevel: level } });
+async function start(names: string): Promise<{ world: KvWorld; db: FlotillaClient }> {
+  const world = new KvWorld({ config: { numGroups: 1 } });
   const endpoints = (await world.startCluster(...names.split(' '))).map(({ address }) => address);
-  await world.until(() => world.all.every(({ node }) => node.mayUse(level)));
   const runtime = world.virtual.createRuntime();
   const transports = [world.network.transport('client', { runtime })];
   return { world, db: await world.settle(FlotillaClient.connect({ endpoints, runtime, transports })) };
@@ -117,14 +115,11 @@ test('more due keys than one round deletes are missing at once, and writes that 
   expect(await world.settle(db.get('{a}new'))).toBeDefined();
 });
 
-test('keys of cluster level 3 keep their time through the upgrade and a split, and then count downtime', async () => {
-  const { world, db } = await start('a', 3);
+test('keys keep their time through a split, and count downtime', async () => {
+  const { world, db } = await start('a');
   const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`);
   await world.settle(Promise.all(keys.map((key) => db.put(key, '', { ttlMs: 100_000 }))));
   const endsAt = world.virtual.now() + 100_000;
-  Object.assign(world.config, { maxClusterLevel: CLUSTER_LEVEL });
-  await restartAll(world, 0);
-  await world.until(() => world.node('a').groups.machine(1)?.store.expiring.time !== undefined);
   await world.settle(world.node('a').node.split(1));
   const count = async (): Promise<number> => (await world.settle(db.range({ prefix: 'key' }))).count;
   await restartAll(world, endsAt - world.virtual.now() - 5_000);

@@ -1,4 +1,3 @@
-import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import { expect, test } from 'vitest';
 import { compare, type FlotillaClient, op } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';
@@ -6,12 +5,8 @@ import { RealCluster } from './real-cluster.js';
 const VALUE = 'x'.repeat(20_000);
 
 /** A cluster that holds twice its quota, as after a burst of writes or a restart with less memory. */
-async function startFull(
-  who: 'all' | 'a follower',
-  level: number = CLUSTER_LEVEL,
-): Promise<{ cluster: RealCluster; db: FlotillaClient }> {
-  const cluster = await RealCluster.start({ config: { numGroups: 1, maxClusterLevel: level } });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(level)));
+async function startFull(who: 'all' | 'a follower'): Promise<{ cluster: RealCluster; db: FlotillaClient }> {
+  const cluster = await RealCluster.start({ config: { numGroups: 1 } });
   const jobs = (await cluster.connect()).keyspace('jobs');
   await cluster.settle(Promise.all(Array.from({ length: 50 }, (_, at) => jobs.put(`job/${at}`, VALUE))));
   const full = who === 'all' ? cluster.all : cluster.all.filter((node) => !node.leads(1)).slice(0, 1);
@@ -20,12 +15,8 @@ async function startFull(
   return { cluster, db: await cluster.connect() };
 }
 
-test.each([
-  ['all', CLUSTER_LEVEL],
-  ['a follower', CLUSTER_LEVEL],
-  ['all', 3],
-] as const)('with the quota of %s full at level %d, whatever adds no data works', async (who, level) => {
-  const { cluster, db } = await startFull(who, level);
+test.each(['all', 'a follower'] as const)('with the quota of %s full, whatever adds no data works', async (who) => {
+  const { cluster, db } = await startFull(who);
   const jobs = db.keyspace('jobs');
   const empty = async (): Promise<void> => {
     await expect(jobs.put('new', '')).rejects.toThrow('QuotaExceeded');

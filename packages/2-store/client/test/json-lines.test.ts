@@ -104,11 +104,3 @@ test('holds take no room from the lines, or from later writes', async () => {
   await cluster.settle(db.put('later', ''));
   await cluster.settle(db.close());
 });
-
-test('an import says that the level of the cluster has no holds, if it needed one', async () => {
-  const cluster = await RealCluster.start({ config: { maxClusterLevel: 7 } });
-  const db = await cluster.connect();
-  expect(await cluster.settle(db.importLines('{"key":"a","value":1}'))).not.toHaveProperty('withoutHolds');
-  expect(await cluster.settle(db.importLines(instances(1)))).toMatchObject({ withoutHolds: 'release' });
-  await cluster.settle(db.close());
-});

@@ -11,7 +11,6 @@ const TENANTS = Array.from({ length: 8 }, (_, at) => `tenant-${at}`);
 
 async function start(config: Partial<ClusterNodeConfig> = {}) {
   const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 2, ...config } });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(7)));
   const runtime = cluster.virtual.createRuntime();
   return { cluster, runtime, db: await cluster.connect(), pass: (ms: number) => delay(runtime, ms) };
 }

@@ -14,7 +14,6 @@ async function withClients(
   run: (db: FlotillaClient, other: FlotillaClient, cluster: RealCluster) => Promise<void>,
 ): Promise<void> {
   const cluster = await RealCluster.start({ seed: 1 });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(3)));
   await cluster.settle(run(await cluster.connect(), await cluster.connect(), cluster));
 }
 

@@ -6,7 +6,6 @@ import { RealCluster } from './real-cluster.js';
 /** A cluster that grants leases. */
 export async function start(seed: number): Promise<RealCluster> {
   const cluster = await RealCluster.start({ seed });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(2)));
   return cluster;
 }
 

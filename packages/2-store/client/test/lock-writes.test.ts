@@ -9,7 +9,6 @@ const REFUSED = { code: 'LeaseExpired', outcome: 'definite' };
 
 async function start(seed: number): Promise<RealCluster> {
   const cluster = await RealCluster.start({ seed });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(3)));
   return cluster;
 }
 

@@ -10,7 +10,6 @@ async function started(seed: number): Promise<{ cluster: RealCluster; client: Fl
   const cluster = await RealCluster.start({ seed, config: { numGroups: 1, rebalanceIntervalMs: 0 } });
   for (const name of ['n4', 'n5']) await cluster.add(name);
   await cluster.until(() => cluster.leader(0)?.node.groupStatus(0).members.length === 5);
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(3)));
   const client = await cluster.connect({ requestTimeoutMs: 60_000 });
   await cluster.settle(Promise.all(Array.from({ length: 20 }, (_, key) => client.put(`key/${key}`, 'kept'))));
   await cluster.virtual.advance(1_000);

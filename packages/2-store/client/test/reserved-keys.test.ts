@@ -7,7 +7,6 @@ const ALL = { prefix: '' };
 
 async function start() {
   const cluster = await RealCluster.start({ config: { numGroups: 1 } });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(4)));
   return { cluster, db: await cluster.connect() };
 }
 

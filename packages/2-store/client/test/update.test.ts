@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import type { KeyValuePair, UpdateOptions } from '../src/index.js';
 import { FakeCluster } from './fake-cluster.js';
 import { outcomeOf, start } from './lock-cluster.js';
-import { RealCluster } from './real-cluster.js';
 
 const increment = (pair: KeyValuePair | undefined): string => String(Number(pair?.text() ?? 0) + 1);
 const never = (): Promise<never> => new Promise(() => undefined);
@@ -95,7 +94,6 @@ test('several clients on one key all finish, and the key keeps its lease', async
 
 test('the key keeps its expiry, unless ttlMs is given', async () => {
   const cluster = await start(3);
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(3)));
   const client = await cluster.connect();
   const minutesAfter = async (options: UpdateOptions): Promise<number> => {
     await client.update('n', increment, options);
@@ -110,12 +108,4 @@ test('the key keeps its expiry, unless ttlMs is given', async () => {
   ] as const) {
     expect(await cluster.settle(minutesAfter(options))).toBe(minutes);
   }
-});
-
-test('works on a cluster below level 3, without waiting for that level', async () => {
-  const cluster = await RealCluster.start({ seed: 4, config: { maxClusterLevel: 2 } });
-  const client = await cluster.connect();
-  await cluster.settle(client.put('n', '1'));
-  expect((await cluster.settle(client.update('n', increment), 100))?.text()).toBe('2');
-  await expect(cluster.settle(client.update('n', increment, { ttlMs: 5 }))).rejects.toThrow('cluster level 3');
 });

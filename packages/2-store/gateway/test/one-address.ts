@@ -38,7 +38,7 @@ export class OneAddress extends KvWorld {
     });
     const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => world.node(name));
     for (const node of nodes) await node.start({ seeds: nodes.map(({ address }) => address) });
-    await world.until(() => world.settled(3) && nodes.every(({ node }) => node.mayUse(3)));
+    await world.until(() => world.settled(3));
     for (const node of nodes) world.#addGateway(node);
     await world.settle(body(world), 300_000);
   }

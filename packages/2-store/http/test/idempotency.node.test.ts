@@ -101,33 +101,27 @@ test('the record names the stamp of its session, and no session with another sta
     expect((await keyed(b, 'once').json('POST /add/n', 1)).error).toMatchObject({ code: 'SessionExpired' });
   }));
 
-test('the records of release 0.3 count, and below level 4 none is made that it would not find', () =>
-  served({ config: { maxClusterLevel: 3 } }, async (world) => {
+test('the records of release 0.3 count', () =>
+  served({}, async (world) => {
     const { a, db } = world;
     const [key] = await outsideGroup1(world);
     const add = `POST /add/${key}`;
     const request = digestOf(`["POST","/v1/add/${key}",null,null]1`);
     await db.json().put(`request//${digestOf('old')}`, { request, session: '0'.repeat(32) }, IN_DIRECTORY);
     expect(await keyed(a, 'old').verdict(add, '1')).toBe('409 SessionExpired');
-    await keyed(a, 'new').json(add, 1);
-    const record = await db.get(`request//${digestOf('new')}`, IN_DIRECTORY);
-    expect(record?.json()).toEqual({ request, session: digestOf(digestOf('new') + request) });
-    silenceGroup1(world);
-    expect((await keyed(a, 'later').json(add, 1)).error).toMatchObject({ code: 'Timeout', outcome: 'unknown' });
   }));
 
-test.each([4, 5])('at level %i, a key in quotes is the same key, and the records of release 0.4 count', (level) =>
-  served({ config: { numGroups: 1, maxClusterLevel: level } }, async ({ a, b, db, sleep }) => {
+test('a key in quotes is the same key, and the records of release 0.4 count', () =>
+  served({ config: { numGroups: 1 } }, async ({ a, b, db, sleep }) => {
     await sleep(2_000);
     const [quoted, bare] = [String.raw`"a\"b"`, 'a"b'];
     await keyed(a, quoted).json('POST /add/n', 1);
     expect(await keyed(b, bare).json('POST /add/n', 1)).toEqual({ value: 1 });
     const recordOf = async (key: string) => (await db.get(`request//${digestOf(key)}`, IN_DIRECTORY))?.text();
-    expect(await recordOf(quoted)).toBe(level === 4 ? await recordOf(bare) : undefined);
+    expect(await recordOf(quoted)).toBeUndefined();
     await db.json().put(`request//${digestOf('"old"')}`, { request: 'of release 0.4' }, IN_DIRECTORY);
     expect(await keyed(a, '"old"').verdict('POST /add/n', '1')).toBe('422 KeyReused');
-  }),
-);
+  }));
 
 test('an answer from before a restore is not repeated', () =>
   served(ONE_GROUP, async ({ a, db }) => {

@@ -26,21 +26,3 @@ test.each(['crash', 'transfer'] as const)(
     expect(lifeMs).toBeLessThan(1.7 * TTL_MS);
   },
 );
-
-test('at cluster level 3, a key outlives a restart of all nodes with the time that it had left', async () => {
-  const group = await LeaseWorld.start(3, 3);
-  await group.write(putOperation(KEY, KEY, { ttlMs: TTL_MS }));
-  await group.pass(3_000);
-  await group.restartAll();
-  const lifeMs = await group.lifeUnder(() => group.pass(50));
-  expect(lifeMs).toBeGreaterThan(1_000);
-  expect(lifeMs).toBeLessThan(3_000);
-});
-
-test('below cluster level 3 a time to live is refused, and the error names a node that holds it back', async () => {
-  const group = await LeaseWorld.start(4, 2);
-  await expect(group.write(putOperation(KEY, KEY, { ttlMs: TTL_MS }))).rejects.toThrow(
-    /IncompatibleVersion.*level 3, and node \d stays at level 2/,
-  );
-  expect(await group.isThere()).toBe(false);
-});

@@ -1,4 +1,3 @@
-import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import {
   ALL_KEYS,
   type Command,
@@ -26,13 +25,12 @@ export class LeaseWorld {
     this.client = new RawClient(world);
   }
 
-  static async start(seed: number, maxClusterLevel: number = CLUSTER_LEVEL): Promise<LeaseWorld> {
+  static async start(seed: number): Promise<LeaseWorld> {
     const world = new KvWorld({
       seed,
-      config: { numGroups: 1, maxClusterLevel },
+      config: { numGroups: 1 },
     });
     await world.startCluster('a', 'b', 'c');
-    await world.until(() => world.all.every(({ node }) => node.mayUse(maxClusterLevel)));
     return new LeaseWorld(world);
   }
 

@@ -1,7 +1,6 @@
-import { encodeCommand, putOperation } from '@flotilla/protocol';
+import { encodeCommand } from '@flotilla/protocol';
 import { describe, expect, test } from 'vitest';
-import { KvWorld, type KvWorldNode } from './kv-world.js';
-import { bare, KEY, LeaseWorld, TTL_MS } from './lease-world.js';
+import { KEY, LeaseWorld, TTL_MS } from './lease-world.js';
 import { RawClient } from './raw-client.js';
 
 const YEAR_MS = 31_536_000_000;
@@ -37,19 +36,6 @@ describe('leases in a cluster', () => {
       });
     }
     expect(leases.entries).toBe(entries);
-  });
-
-  test('below cluster level 3, a new leader resets a lease to its full TTL', async () => {
-    const leases = await LeaseWorld.start(3, 2);
-    await leases.leased(7, TTL_MS + 1);
-    await leases.pass(TTL_MS - 1_000);
-    const entries = leases.entries;
-    await leases.changeLeader('transfer');
-    await leases.pass(TTL_MS - 1_000);
-    expect([await leases.isThere(), leases.entries]).toEqual([true, entries + 1]);
-    expect(await leases.read({ kind: 'leaseList', lease: 7 })).toMatchObject({ leases: [{ ttlMs: TTL_MS + 10 }] });
-    await leases.pass(2_000);
-    expect(await leases.isThere()).toBe(false);
   });
 
   test.each([
@@ -103,19 +89,6 @@ describe('leases in a cluster', () => {
     await leases.world.settle(leases.leader.endpoint.stop());
     await leases.restartAll();
     expect(await leases.remainingMs(7)).toBeLessThan(YEAR_MS - 15_900);
-  });
-
-  test('a lease granted before cluster level 3 keeps its remaining time after the level rises', async () => {
-    const leases = await LeaseWorld.start(13, 2);
-    await leases.leased(7, 100_000);
-    Object.assign(leases.world.config, { maxClusterLevel: 3 });
-    await leases.restartAll();
-    await leases.world.until(() => leases.world.all.every(({ node }) => node.mayUse(3)), 90_000);
-    await leases.pass(1_000);
-    const beforeMs = (await leases.remainingMs(7)) ?? 0;
-    await leases.changeLeader('transfer');
-    expect(beforeMs).toBeLessThan(99_000);
-    expect(await leases.remainingMs(7)).toBeLessThanOrEqual(beforeMs);
   });
 
   test('a lease expires even if all nodes restart repeatedly', async () => {
@@ -179,21 +152,5 @@ describe('leases in a cluster', () => {
     expect(answer).toMatchObject({ leases: [{ lease: 7, ttlMs: TTL_MS, keyCount: 1 }], more: false, keys: [KEY] });
     const all = await leases.read({ kind: 'leaseList', lease: 0 });
     expect(all).toMatchObject({ leases: [{ lease: 7 }], keys: [] });
-  });
-
-  test('below cluster level 2, no lease command enters a log', async () => {
-    const world = new KvWorld({
-      config: { numGroups: 1, maxClusterLevel: 1 },
-    });
-    await world.startCluster('a');
-    const client = new RawClient(world);
-    const node = world.leader(1) as KvWorldNode;
-    for (const operation of [
-      { kind: 'leaseGrant', lease: 7, ttlMs: TTL_MS },
-      putOperation(KEY, KEY, { lease: 7 }),
-    ] as const) {
-      const call = client.propose(node, 1, bare(encodeCommand({ keyspace: 1, operation })));
-      await expect(world.settle(call)).rejects.toThrow('leases need cluster level 2');
-    }
   });
 });

@@ -1,9 +1,8 @@
 import { hash } from 'node:crypto';
-import { copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, globSync, readFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { canMakeRootReadOnly, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
-import { backup } from '../src/index.js';
 import { PATIENT, tenantMembers } from './tenant-members.js';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `t${at}`);
@@ -272,38 +271,6 @@ test('work, retry and drop select by the name of the function', async () => {
   expect(await order('retry default --name refuse')).toEqual({ retried: 1 });
   await until('it has failed again', hasFailed);
   expect(await order('drop default --name refuse')).toEqual({ dropped: 1 });
-});
-
-test('a retry of all timers needs --force for those that have failed below level 10', async () => {
-  const { start, connect, output, flotilla } = await tenantMembers(1, 1);
-  await start(0, { maxClusterLevel: 9 });
-  await (await connect()).tenants.of('a').refuseSoon('a bug');
-  await until('it has failed', async () => (await output('machine work --timers')).includes('refuse'));
-  const retry = async (flags: string) => JSON.parse((await flotilla(`machine retry default --json ${flags}`)).stdout);
-  expect([await retry('--timers'), await retry('--timers --force')]).toEqual([{ retried: 0 }, { retried: 1 }]);
-});
-
-test('below level 9, a command with an idempotency key that came during a backup does not run again after the restore', async () => {
-  const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
-  await start(0, { maxClusterLevel: 8 });
-  const { client, tenants } = await connect();
-  await Promise.all([
-    tenants.of('large', PATIENT).fill(8_000),
-    ...KEYS.map((key) => tenants.of(key, PATIENT).add('x')),
-  ]);
-  const pay = () => tenants.of('t9', { ...PATIENT, idempotencyKey: 'payment' }).add('paid');
-  const chunks = [];
-  // A long chunk is of the large tenant, which comes after the pairs, and long before the last tenant.
-  for await (const chunk of backup(client)) {
-    chunks.push(Buffer.from(chunk));
-    if (chunk.length > 100_000) await pay();
-  }
-  writeFileSync(at('saved'), Buffer.concat(chunks));
-  await stop(0);
-  await output('restore saved --data-folder restored --replaces-cluster');
-  await start(0, { folder: at('restored') });
-  expect(await tenants.of('t9', PATIENT).names()).toEqual(['x', 'paid']);
-  await expect(pay()).rejects.toMatchObject({ code: 'SessionExpired' });
 });
 
 test('the last of three members gives a stale backup, and recovers all that it has after a kill', async () => {

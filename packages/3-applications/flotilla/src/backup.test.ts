@@ -234,14 +234,11 @@ test('a backup that loses three moments does without one, and says so', async ()
   expect(await stream.summary).toMatchObject({ exactness: 'no-moment', keys: KEYS.length });
 });
 
-test.each([
-  [5, 'older-servers'],
-  [6, 'exact'],
-])('at cluster level %i, the file and the summary say "%s"', async (maxClusterLevel, exactness) => {
-  await using fixture = await Fixture.start({ maxClusterLevel });
+test('the file and the summary say that a backup is exact', async () => {
+  await using fixture = await Fixture.start();
   const stream = backup({ client: async () => fixture.cluster.client });
   const { summary } = await fixture.world.settle(inspectBackup(backupParts(stream, 'test'), 0));
-  expect(summary).toMatchObject({ exactness, keys: KEYS.length });
+  expect(summary).toMatchObject({ exactness: 'exact', keys: KEYS.length });
   expect(await stream.summary).toEqual(summary);
 });
 

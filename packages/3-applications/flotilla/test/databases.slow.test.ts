@@ -143,39 +143,6 @@ test('a new cluster that has run only for a moment can get a database', async ()
   await (await start(0)).machine('team').of('a').add('one');
 });
 
-test('below level 9, a cluster of tenants refuses keys, locks and further machines', async () => {
-  const { stack, start, optionsOf } = await scene(2, 1);
-  const member = stack.use(await replicateSqlite({ ...code, ...optionsOf(0), maxClusterLevel: 8 }));
-  await member.of('a').add('one');
-  const client = await member.client();
-  await expect(client.put('key', 'value')).rejects.toMatchObject({ code: 'InvalidArgument' });
-  await expect(client.lock('lock')).rejects.toMatchObject({ code: 'InvalidArgument' });
-
-  const more = { machine: defineDatabase(code), machines: { cart } };
-  const failed = Promise.withResolvers<unknown>();
-  await start(1, { ...more, existingCluster: true, onFailed: failed.resolve });
-  expect(await failed.promise).toMatchObject({ code: 'InvalidConfig' });
-});
-
-test('below level 9, a member with further machines is also refused if its groups open before it meets the others', async () => {
-  const { stack, start, optionsOf } = await scene(2, 1);
-  const startOld = async () => stack.use(await replicateSqlite({ ...code, ...optionsOf(0), maxClusterLevel: 8 }));
-  const startNew = async () => {
-    const failed = Promise.withResolvers<unknown>();
-    const more = { machine: defineDatabase(code), machines: { cart }, existingCluster: true, onFailed: failed.resolve };
-    return { member: await start(1, more), failed: failed.promise };
-  };
-  const old = await startOld();
-  const first = await startNew();
-  await first.failed;
-  await Promise.all([first.member.stop(), old.stop()]);
-
-  const { member, failed } = await startNew();
-  await until('its data groups are open', () => member.node.status().groups.length === 3);
-  await startOld();
-  expect(await failed).toMatchObject({ code: 'InvalidConfig' });
-});
-
 test('a program of replicateSqlite gets keys, and then further machines beside its tenants', async () => {
   const { stack, optionsOf } = await scene(1);
   const first = stack.use(await replicateSqlite({ ...code, ...optionsOf(0) }));

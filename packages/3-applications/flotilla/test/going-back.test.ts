@@ -224,18 +224,12 @@ describe.for(['machine', 'database'] as const)('in a %s', (kind) => {
       expect([await call(app, 'notes'), await work()]).toEqual([[...ran, 'digest', 'new by phone'], []]);
     }));
 
-  test.for([9, 10])('a timer that fails at level %i says whether a cancel may have missed it', (maxClusterLevel) =>
-    withRelease(
-      {},
-      {},
-      async ({ app, wait, work }) => {
-        await call(app, 'later', 20_000, 'throws');
-        await wait(21_000);
-        expect((await work()).map((item) => 'mayBeCancelled' in item)).toEqual([maxClusterLevel === 9]);
-      },
-      { maxClusterLevel },
-    ),
-  );
+  test('a timer that fails is not marked as one that a cancel may have missed', () =>
+    withRelease({}, {}, async ({ app, wait, work }) => {
+      await call(app, 'later', 20_000, 'throws');
+      await wait(21_000);
+      expect((await work()).map((item) => 'mayBeCancelled' in item)).toEqual([false]);
+    }));
 
   test('an effect, its done and a message wait for the code that has their arguments', () => {
     const charges: string[] = [];

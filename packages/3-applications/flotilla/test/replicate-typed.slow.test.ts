@@ -58,20 +58,6 @@ test('a majority of the seeds takes calls without waiting for the others', async
   await expect.poll(() => first.of('b').total(), { timeout: 25_000 }).toBe(2);
 });
 
-test('a replica that stops is reported to onFailed', async () => {
-  // At this level, a restart runs the logged calls again.
-  const place = { ...(await newPlace()), maxClusterLevel: 3 };
-  {
-    await using first = await replicate({ ...QUICK, ...place });
-    await first.of().add(1);
-  }
-  const onFailed = vi.fn();
-  const withoutAdd = defineMachine({ initial: machine.initial, commands: {} });
-  await using _again = await replicate({ ...QUICK, ...place, machine: withoutAdd, onFailed });
-  const stopped = { code: 'GroupStopped', message: expect.stringContaining('add') };
-  await expect.poll(() => onFailed.mock.calls, { timeout: 60_000 }).toMatchObject([[stopped]]);
-});
-
 test('without onFailed, a member that fails says so on the console', async () => {
   const logged = vi.spyOn(console, 'error').mockReturnValue();
   await using member = await replicate({ ...QUICK, ...(await newPlace()), existingCluster: true });
@@ -296,19 +282,4 @@ test('the quota of visitors stops their commands that add data, and no others', 
   await expect(fill(30_000)).rejects.toMatchObject({ code: 'QuotaExceeded', outcome: 'definite' });
   await admin.machine<typeof jar>('jar').of().fill(40_000);
   await fill(30_000);
-});
-
-test('a program that stops right after its upgrade to level 4 can then be edited', async () => {
-  const options = { ...QUICK, ...(await newPlace()) };
-  {
-    await using old = await replicate({ ...options, maxClusterLevel: 3 });
-    await old.of().add(1);
-  }
-  {
-    await using upgraded = await replicate(options);
-    await upgraded.ready();
-  }
-  const edited = defineMachine({ initial: () => ({ total: 100 }), commands: machine.commands });
-  await using member = await replicate({ ...options, machine: edited });
-  expect(await member.of().add(1)).toBe(2);
 });

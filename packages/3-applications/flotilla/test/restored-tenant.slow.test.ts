@@ -131,13 +131,3 @@ test('a tenant that was removed gets back more timers than fit into one entry, a
   ]);
   expect(warn).not.toHaveBeenCalled();
 });
-
-test('below level 10 only the rows come back, with a warning', async () => {
-  const { teams, warn, file, save } = await scene({ maxClusterLevel: 9 });
-  await teams.of('a').many(1);
-  await save();
-  await Promise.all([teams.of('a').many(1), teams.of('a').add('later')]);
-  expect(await teams.copyFrom(file, { key: 'a' })).toBeUndefined();
-  expect([await teams.of('a').texts(), (await teams.show('a'))?.timerCount]).toEqual([[], 2]);
-  expect(warn).toHaveBeenCalledWith(expect.any(String), { code: 'FLOTILLA_TIMERS' });
-});

@@ -84,7 +84,6 @@ test('a group splits if its state machine is wrapped in the SessionStateMachine 
   await append('{a}1');
   expect(await append('{b}1')).toBe('{a}1 {b}1');
 
-  await until(() => node.mayUse(2));
   await node.split(1, { vshards: [vshardOfKey('b')] });
 
   expect([await append('{a}2'), await append('{b}2')]).toEqual(['{a}1 {a}2', '{b}1 {b}2']);

@@ -1,4 +1,3 @@
-import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import { Prng } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
 import { EARLIER_RELEASE } from './faults/process-faults.js';
@@ -139,7 +138,6 @@ export class Simulation {
     if (downgrade === undefined) return;
     const prng = new Prng(`${this.#plan.seed}/releases`);
     const name = prng.pick(this.#cluster.names);
-    this.#cluster.earlierLevel = prng.pick([CLUSTER_LEVEL - 1, CLUSTER_LEVEL - 1]);
     this.#cluster.heldBack.add(name);
     this.#scheduleUpgrade = () => {
       this.#cluster.director.setTimer(downgrade.atMs + 1, () => this.#cluster.heldBack.delete(name));

@@ -130,16 +130,10 @@ test('one member serves all tenants after the release of the others is withdrawn
   await world.settle(play());
 });
 
-test('no release is held in a cluster below level 11, or in one without a database', async () => {
+test('no release is held in a cluster without a database', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const play = async (): Promise<void> => {
     const options = { runtime: world.createRuntime(), nodes: 1 };
-    await using earlier = await LocalCluster.start({
-      ...options,
-      machine: releases().good,
-      config: { maxClusterLevel: 10 },
-    });
-    await expect(earlier.client.releases.hold({ groups: 1 })).rejects.toMatchObject({ code: 'IncompatibleVersion' });
     await using keys = await LocalCluster.start(options);
     await expect(keys.client.releases.promote()).rejects.toMatchObject({ code: 'InvalidArgument' });
   };

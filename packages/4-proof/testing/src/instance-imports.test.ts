@@ -310,18 +310,3 @@ test('an instance that is removed during its hold takes calls, and an outage at 
     },
     { nodes: 1 },
   ));
-
-test('below level 8, an import goes on without holds although a leader has left them unanswered', () =>
-  withCluster(
-    box,
-    async ({ cluster, wait, lead }) => {
-      const db = cluster.client;
-      await lead('n2');
-      await db.put('warm', '');
-      cluster.network.setLatency(20);
-      const importing = db.importLines('{"key":"_machine/{a}/part/1/0","value":""}');
-      await wait(10).then(() => cluster.crash('n2'));
-      expect(await importing).toMatchObject({ imported: 1, withoutHolds: 'release' });
-    },
-    { config: { numGroups: 1, maxClusterLevel: 7 } },
-  ));

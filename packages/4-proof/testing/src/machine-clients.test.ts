@@ -192,22 +192,6 @@ test('a client gets the version in which commands run, also for an instance that
     expect(await firstOf(lists.follow('large'))).toHaveProperty('size', 3);
   }));
 
-test('at cluster level 3 a client reads, and its commands say what they wait for', () =>
-  withCluster(
-    list,
-    async ({ cluster }) => {
-      const lists = cluster.client.machine<typeof list>();
-      await cluster.of('a').push('x');
-      expect([await lists.of('a').items(), await firstOf(lists.follow('a'))]).toEqual([['x'], { items: ['x'] }]);
-      await expect(lists.of('a').push('y')).rejects.toMatchObject({
-        outcome: 'definite',
-        message: expect.stringContaining('level 4'),
-      });
-      await expect(cluster.of('a').remind(1)).rejects.toThrow('need cluster level 4');
-    },
-    { nodes: 1, config: { numGroups: 1, maxClusterLevel: 3 } },
-  ));
-
 test('a second machine works as soon as one member has it, and the first keeps its instances', () =>
   withCluster(list, async ({ cluster, lead }) => {
     await cluster.of('a').push('x');

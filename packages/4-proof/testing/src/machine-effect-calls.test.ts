@@ -1,6 +1,6 @@
 import { defineMachine, type EffectContext } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
-import { allOf, withCluster } from '../test/machine-scene.js';
+import { withCluster } from '../test/machine-scene.js';
 
 const chat = defineMachine({
   keyed: true,
@@ -282,21 +282,6 @@ test('the calls of an effect name the version that ordered it', () => {
       expect(await attempts[1]!.instance.text()).toBe('1 1');
     },
     { ...options, nodes: 1 },
-  );
-});
-
-test('below cluster level 8 a call of an effect is refused, and fails its attempt', () => {
-  const { attempts, options } = held();
-  return withCluster(
-    chat,
-    async ({ cluster, wait }) => {
-      await cluster.of('a').ask();
-      await wait(50);
-      await expect(attempts[0]!.instance.piece('a')).rejects.toMatchObject({ code: 'IncompatibleVersion' });
-      await wait(100);
-      expect(await allOf(cluster.machine().listWork())).toMatchObject([{ failures: 1 }]);
-    },
-    { ...options, nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
   );
 });
 

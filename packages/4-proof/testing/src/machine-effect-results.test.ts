@@ -56,17 +56,3 @@ test('a done that throws keeps the largest result for its retry', () =>
     await cluster.idle();
     expect(await cluster.of('a').heard()).toEqual([LARGEST]);
   }));
-
-test('below cluster level 11, a result must fit into a timer of release 0.10', () =>
-  withCluster(
-    reader,
-    async ({ cluster }) => {
-      vi.spyOn(console, 'error').mockImplementation(() => undefined);
-      for (const length of [511_000, 513_000]) {
-        await cluster.of('a').ask(length);
-        await cluster.idle();
-      }
-      expect(await cluster.of('a').heard()).toEqual([511_000, LOST]);
-    },
-    { config: { numGroups: 1, maxClusterLevel: 10 } },
-  ));

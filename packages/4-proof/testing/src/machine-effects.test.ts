@@ -378,16 +378,6 @@ test('an effect runs in the version that ordered it, and timers, messages and do
   );
 });
 
-test('below cluster level 5 an effect is refused, and nothing is stored', () =>
-  withCluster(
-    order,
-    async ({ cluster }) => {
-      await expect(cluster.of('a').pay(1)).rejects.toMatchObject({ code: 'IncompatibleVersion', outcome: 'definite' });
-      expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toEqual([]);
-    },
-    { nodes: 1, config: { numGroups: 1, maxClusterLevel: 4 } },
-  ));
-
 test('the types know the names and arguments of effects', () => {
   const typed = defineMachine({
     initial,

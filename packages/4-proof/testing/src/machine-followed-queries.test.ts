@@ -192,15 +192,3 @@ test('on a slow link, a follower skips results, and gets one that takes longer t
     },
     { nodes: 1 },
   ));
-
-test('a query can be followed at cluster level 3', () =>
-  withCluster(
-    list,
-    async ({ cluster, wait }) => {
-      const seen = seenOf(cluster.follow('k', { query: 'count' }));
-      await wait(100);
-      await Promise.all([cluster.of('k').push('a'), wait(500)]);
-      expect(seen).toEqual([0, 1]);
-    },
-    { nodes: 1, config: { numGroups: 1, maxClusterLevel: 3 } },
-  ));

@@ -95,18 +95,6 @@ test('half an emoji is stored, found and thrown', () =>
     { nodes: 1 },
   ));
 
-test('below cluster level 8, nothing is stored that release 0.7 would misread', () =>
-  withCluster(
-    chat,
-    async ({ cluster }) => {
-      for (const piece of [START, 'a', 'b']) await cluster.of('a').piece(piece);
-      expect(await hasAppends(cluster)).toBe(false);
-      await expect(cluster.of('a').cut()).rejects.toMatchObject({ code: 'InvalidArgument' });
-      await expect(cluster.of('a').refuse()).rejects.toThrow(RangeError);
-    },
-    { nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
-  ));
-
 test('text that is added to a popped item, which is pushed again, is stored as what was added', () =>
   withCluster(chat, async ({ cluster }) => {
     for (const text of ['x'.repeat(10_000), 'y']) await cluster.of('a').reword(text);
@@ -129,20 +117,16 @@ const failing = defineMachine({
   effects: { refuse: () => Promise.reject(new Error('\ud83d')), succeed: async () => undefined },
 });
 
-test.each([
-  { maxClusterLevel: 8, message: '\ud83d', failedWork: 1 },
-  { maxClusterLevel: 7, message: '\ufffd', failedWork: 0 },
-])('a failure with half an emoji is stored at level $maxClusterLevel', ({ maxClusterLevel, message, failedWork }) =>
+test('a failure with half an emoji is stored', () =>
   withCluster(
     failing,
     async ({ cluster, wait }) => {
       using _printed = vi.spyOn(console, 'error').mockReturnValue();
       await cluster.of('a').start();
       await wait(2_000);
-      expect((await cluster.machine().show('a'))?.state).toEqual({ messages: [message] });
+      expect((await cluster.machine().show('a'))?.state).toEqual({ messages: ['\ud83d'] });
       const work = await allOf(cluster.machine().listWork({ state: 'failed' }));
-      expect(work.map(({ error }) => error?.message)).toEqual(Array(failedWork).fill(message));
+      expect(work.map(({ error }) => error?.message)).toEqual(['\ud83d']);
     },
-    { nodes: 1, config: { numGroups: 1, maxClusterLevel } },
-  ),
-);
+    { nodes: 1, config: { numGroups: 1 } },
+  ));

@@ -140,14 +140,6 @@ describe('a split', () => {
       });
     }),
   );
-
-  it('is rejected below cluster level 2', () =>
-    withCluster(
-      (cluster) => expect(cluster.node('n1').split(1)).rejects.toMatchObject({ code: 'IncompatibleVersion' }),
-      {
-        config: { maxClusterLevel: 1 },
-      },
-    ));
 });
 
 describe('a client that is unaware of a split', () => {

@@ -73,7 +73,6 @@ test.each<[RegExp, Partial<ServerConfig['node']>, Partial<ServerConfig>]>([
   [/listen: quic:.* QUIC checks a DNS name/, { listen: ['quic://127.0.0.1:1'] }, {}],
   [/listenPages: wt:/, {}, { listenPages: ['wt://127.0.0.1:2'] }],
   [/seeds: quic:/, { seeds: ['quic://127.0.0.1:1'] }, {}],
-  [/maxClusterLevel: must be at least 5/, { maxClusterLevel: 4 }, {}],
 ])('SPIFFE settings are refused where they cannot hold: %s', (reason, node, changes) => {
   const spiffe = SpiffePolicy.ofServer({ spiffeMembers: 'spiffe://example.org/db' });
   const config = { tls: TLS, spiffe, listenPages: [], allowedOrigins: [], ...changes };

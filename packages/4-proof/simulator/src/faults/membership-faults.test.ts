@@ -66,7 +66,7 @@ describe('membership changes', () => {
 
   test('called-off-removal: a member stays if its removal is cancelled', async () => {
     faulty.inject(faulty.action('join'));
-    await faulty.until(() => activeIds().length === 4 && faulty.cluster.readyNode()?.mayUse(2) === true);
+    await faulty.until(() => activeIds().length === 4);
     const { nodeId } = faulty.node('n2');
     faulty.inject(faulty.action('called-off-removal', { target: { kind: 'node', node: 'n2' }, durationMs: 20 }));
     await faulty.until(() => faulty.count('called-off-removal') === 1);
@@ -78,7 +78,7 @@ describe('membership changes', () => {
 
   test('rebalance: triggers a sweep of the rebalancer', async () => {
     faulty.inject(faulty.action('join'));
-    await faulty.until(() => activeIds().length === 4 && faulty.cluster.readyNode()?.mayUse(2) === true);
+    await faulty.until(() => activeIds().length === 4);
     faulty.inject(faulty.action('rebalance'));
     await faulty.until(() => faulty.count('rebalance') === 1);
     await faulty.until(() => faulty.isHealthy());

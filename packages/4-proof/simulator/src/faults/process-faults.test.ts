@@ -1,3 +1,4 @@
+import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FaultAction } from './fault.js';
 import { FaultyCluster } from '../../test/faulty-cluster.js';
@@ -149,9 +150,9 @@ describe('pauses', () => {
   });
 });
 
-test('earlier-release: the cluster level waits for nodes of the first release, and cannot go back once it is raised', async () => {
+test('earlier-release: the cluster level waits for nodes of the previous release, and cannot go back once it is raised', async () => {
   const young = new FaultyCluster(3);
-  const levels = (): boolean[] => [...young.cluster.nodes.values()].map(({ node }) => node.mayUse(2));
+  const levels = (): boolean[] => [...young.cluster.nodes.values()].map(({ node }) => node.mayUse(CLUSTER_LEVEL));
   young.cluster.heldBack.add('n3');
   await young.world.settle(young.cluster.start());
   await young.until(() => young.isHealthy());

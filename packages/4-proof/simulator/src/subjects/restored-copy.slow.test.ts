@@ -12,7 +12,6 @@ test.each([
   ['stale', 'is not routed'],
 ] as const)('a %s backup restores every keyspace, if a split between them %s', async (consistency, split) => {
   const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 2 } });
-  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(7)));
   const db = await cluster.connect();
   await cluster.settle(Promise.all(TENANTS.map((name) => db.keyspace(name).put('key', name))));
   await cluster.settle(db.keyspaces.isolate('tenant-0'));

@@ -1,3 +1,4 @@
+import { CLUSTER_LEVEL } from '@flotilla/cluster';
 import type { ClusterNode, ClusterNodeConfig, GroupStatus } from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
@@ -65,7 +66,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly fastestClock: FastestClock;
   readonly wrongWallClocks: WrongWallClocks;
   /** The cluster level of the release that the computers in `heldBack` run. */
-  earlierLevel: number = 1;
+  readonly earlierLevel: number = CLUSTER_LEVEL - 1;
   /** Restarts and replaces failed nodes. */
   readonly operator: Operator<SimulatedCluster>;
   /** Makes admin calls on the cluster. */

@@ -65,28 +65,23 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
     },
   },
 
-  // While a node joins, it is added to a group as a learner. When it learns of this, its catalog hangs until it is a
+  // A node that has joined is added to a group as a learner. When it learns of this, its catalog hangs until it is a
   // voter, and then the node loses power. Everything that it had acknowledged must still be there, because the
   // catalog is saved before the first record of a group.
   'crash-while-a-replica-opens': {
     faultsMs: 60_000,
-    // From level 7, a move waits until its target can be reached.
-    config: { replicationFactor: 3, maxClusterLevel: 6 },
+    config: { replicationFactor: 3 },
     workload: { clients: 1, pauseMs: 300 },
     async play(run) {
       const { leader, follower } = await run.roles(2_000);
       const joining = run.cluster.addComputer();
       await joining.start();
-      // The node has received its answer, but the others do not know yet that it is ready.
-      await run.expectWithin(10_000, () => joining.running?.clusterId !== undefined, 'the node did not join');
-      run.cutOff(joining);
-      run.replace(follower, joining);
-      await run.expectWithin(5_000, () => hasLearner(leader, joining), 'the joining node was not added to the group');
-      run.rejoin(joining);
+      await run.expectWithin(10_000, () => (statusOf(joining, 0)?.appliedIndex ?? 0) > 0, 'the node did not join');
       // Its earlier groups are in the catalog by now.
-      await run.until(5_000, () => (statusOf(joining, 0)?.appliedIndex ?? 0) > 0);
       await run.wait(1);
       run.hangDisk(joining, ({ path }) => path.includes('catalog'));
+      run.replace(follower, joining);
+      await run.expectWithin(5_000, () => hasLearner(leader, joining), 'the new node was not added to the group');
       await run.wait(8_000);
       joining.powerCut('none');
       run.releaseDisks();

@@ -15,7 +15,7 @@ export interface Scenario {
   /** How long the clients run, in virtual ms. */
   readonly faultsMs: number;
   /** Changes to the default: one data group, with an election timeout of half a second. */
-  readonly config?: PlannedConfig & { readonly maxClusterLevel?: number };
+  readonly config?: PlannedConfig;
   /** Changes to the default: two clients on two keys, with pauses of 100 ms. */
   readonly workload?: Partial<WorkloadPlan>;
   /** Runs the steps in virtual time. Afterwards, the run heals everything that was cut or stopped. */

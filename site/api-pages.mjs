@@ -1,6 +1,6 @@
 // The API reference, from the doc comments of what `flotilla` and the scoped packages export. TypeDoc needs the
 // compiler API of TypeScript 6, which is why this folder has its own dependencies.
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Application, Converter } from 'typedoc';
 import { ENTRY_POINTS, SCOPED_ENTRY_POINTS } from './entry-points.mjs';
@@ -32,9 +32,6 @@ const OPTIONS = {
   tableColumnSettings: { hideInherited: true, hideModifiers: true, hideOverrides: true },
 };
 
-/** The tag stands on the export, where TypeDoc does not look. */
-const INTERNAL_EXPORT = /@deprecated Internal to Flotilla\. \*\/ (?:type )?(\w+)/g;
-
 export async function writeApiPages() {
   const files = [...ENTRY_POINTS, ...SCOPED_ENTRY_POINTS].map(sourceOf);
   const tsconfig = {
@@ -55,12 +52,9 @@ export async function writeApiPages() {
 async function writePages(names, options) {
   const entryPoints = names.map(sourceOf);
   const typedoc = await Application.bootstrapWithPlugins({ ...OPTIONS, ...options, entryPoints });
-  // Names must be removed before TypeDoc sorts them into groups.
   typedoc.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const [at, entry] of project.children.entries()) {
       entry.name = names[at];
-      const internal = [...readFileSync(entryPoints[at], 'utf8').matchAll(INTERNAL_EXPORT)].map(([, name]) => name);
-      for (const child of entry.children.filter(({ name }) => internal.includes(name))) project.removeReflection(child);
     }
   });
   const project = await typedoc.convert();

@@ -44,28 +44,16 @@ export function withTypeChecker(files, use) {
   }
 }
 
-/** Public names come with their declarations, and deprecated ones without. */
+/** The names of an entry point, each with its declarations. */
 function describeEntry({ program, checker }, { title, file }) {
   const source = program.getSourceFile(file);
   if (source === undefined) throw new Error(`${file} is missing: run npm run build`);
-  const current = [];
-  const deprecated = [];
+  const lines = [];
   for (const exported of byName(checker.getExportsOfModule(checker.getSymbolAtLocation(source)))) {
     const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
-    if (isDeprecated(checker, exported)) deprecated.push(`deprecated ${exported.name}`);
-    else current.push(exported.name, ...declarationsOf(checker, symbol).map((line) => `  ${line}`));
+    lines.push(exported.name, ...declarationsOf(checker, symbol).map((line) => `  ${line}`));
   }
-  return [`# ${title}`, '', ...current, ...deprecated, ''].join('\n');
-}
-
-export function isDeprecated(checker, symbol) {
-  const tags = symbol.getJsDocTags(checker).filter(({ name }) => name === 'deprecated');
-  // A function stays current while any overload is.
-  const target = symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-  const forms = target.flags & SymbolFlags.Function ? target.declarations.length : 1;
-  if (tags.length >= forms) return true;
-  const next = symbol.flags & SymbolFlags.Alias ? checker.getImmediateAliasedSymbol(symbol) : undefined;
-  return next !== undefined && isDeprecated(checker, next);
+  return [`# ${title}`, '', ...lines, ''].join('\n');
 }
 
 /**

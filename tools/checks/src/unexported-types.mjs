@@ -2,7 +2,7 @@
 import { relative } from 'node:path';
 import { SyntaxKind } from 'typescript/ast';
 import { SymbolFlags } from 'typescript/sync';
-import { isDeprecated, publicEntries, withTypeChecker } from './public-api.mjs';
+import { publicEntries, withTypeChecker } from './public-api.mjs';
 import { projects, root } from './workspace.mjs';
 
 const NAMED_TYPE = SymbolFlags.Class | SymbolFlags.Interface | SymbolFlags.TypeAlias;
@@ -68,8 +68,7 @@ export function unexportedTypes() {
       return entries.flatMap((entry) => {
         const own = exportsOf(entry);
         const importable = new Set([...own, ...ofRoot].map((symbol) => resolved(checker, symbol)));
-        const current = own.filter((symbol) => !isDeprecated(checker, symbol));
-        return [...typesReachedFrom(checker, current)]
+        return [...typesReachedFrom(checker, own)]
           .filter(([type]) => !importable.has(type))
           .map(
             ([type, user]) =>

@@ -73,4 +73,3 @@ export type { GroupMember } from './standalone/group-members.js';
 export type { ProposeOptions } from './standalone/leader-waits.js';
 export type { MemberChange } from './standalone/member-change.js';
 export type { Command, ForkedState, PinnedSnapshot, StateMachine } from './host/state-machine.js';
-export * from './deprecated.js';

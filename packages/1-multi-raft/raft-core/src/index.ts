@@ -45,4 +45,3 @@ export type * from './trace/trace-event.js';
 export type * from './trace/transfer-events.js';
 export { TraceKind } from './trace/trace-kind.js';
 export { ProgressState, type ProgressStatus } from './tracker/progress.js';
-export * from './deprecated.js';

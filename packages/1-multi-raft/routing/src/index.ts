@@ -37,4 +37,3 @@ export { SplitHistory } from './split/split-history.js';
 export { type Admission, type AdmissionRequest, decideAdmission } from './topology/admission.js';
 export type { ClusterTopology, NodeInfo, NodeState, WireVersionRange } from './topology/topology.js';
 export { VSHARD_COUNT, vshardOfKey } from './vshard/vshard.js';
-export * from './deprecated.js';

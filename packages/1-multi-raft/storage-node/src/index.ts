@@ -5,4 +5,3 @@
  */
 export { nodeFiles, type NodeFilesOptions } from './node-files.js';
 export { openNodeStorage, type OpenNodeStorageOptions } from './open-node-storage.js';
-export * from './deprecated.js';

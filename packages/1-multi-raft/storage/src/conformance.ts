@@ -24,4 +24,3 @@ export {
   type SnapshotStoreUnderTest,
 } from './conformance/snapshot-store-suite.js';
 export type { ConformanceRunner } from '@flotilla/runtime/conformance';
-export * from './deprecated-conformance.js';

@@ -1,2 +1,1 @@
 export { PackedEntries } from './log/packed-entries.js';
-export * from './deprecated-engine.js';

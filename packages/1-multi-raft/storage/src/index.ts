@@ -21,4 +21,3 @@ export type { SnapshotReadOptions, SnapshotStore, SnapshotWriter, StoredSnapshot
 export { FileSnapshotStore, type FileSnapshotStoreOptions } from './snapshots/file-snapshot-store.js';
 
 export type { DiskUsage, MachineFolders } from './machine-folders.js';
-export * from './deprecated.js';

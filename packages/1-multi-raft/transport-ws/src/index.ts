@@ -12,4 +12,3 @@ export type {
   WebSocketTransportOptions,
 } from './options.js';
 export { certificateIdentity } from './certificate-identity.js';
-export * from './deprecated.js';

@@ -3,4 +3,3 @@ export { type CertificateClaims, certificateClaims } from './certificate-names.j
 export type { TransportEvent, TransportMetrics } from './observe.js';
 export type { PeerProof, ProofVerifier } from './proof/peer-proof.js';
 export type * from './transport.js';
-export * from './deprecated.js';

@@ -18,4 +18,3 @@ export type {
 export type { KeepAlive } from './multiplex/liveness.js';
 export type { MultiplexOptions } from './multiplex/options.js';
 export { MESSAGE_BYTES_MAX } from './multiplex/pieces.js';
-export * from './deprecated-multiplex.js';

@@ -44,4 +44,3 @@ export type {
   PeerReport,
   TrailingVoterReport,
 } from './status/node-report.js';
-export * from './deprecated.js';

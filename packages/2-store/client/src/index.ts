@@ -103,5 +103,4 @@ export type {
 } from './machine/listing-api.js';
 export type { CommandOptions } from './machine/instances-api.js';
 export type { IndexPart, IndexValue } from '@flotilla/protocol';
-export * from './deprecated.js';
 export type { Tenants, TenantTypes } from './machine/tenants-api.js';

@@ -4,4 +4,3 @@ export { KvGroups } from './state-machine/kv-groups.js';
 export { KvStateMachine, type KvStateListener, type StoreGuard } from './state-machine/kv-state-machine.js';
 export { KvStore } from './store/kv-store.js';
 export type { ForkedContents, KvStoreMemory, KvStoreStats, Pin, StoreContents } from './store/store-contents.js';
-export * from './deprecated.js';

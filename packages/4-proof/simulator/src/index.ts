@@ -39,4 +39,3 @@ export type { Application, ApplicationInstance, ApplicationLife } from './world/
 export { type PlannedStart, SimulatedCluster, type SimulatedClusterOptions } from './world/simulated-cluster.js';
 export { SimulatedDisk, type SimulatedDiskOptions } from './world/simulated-disk.js';
 export { SimulatedNode, type SimulatedNodeOptions, type SimulatedNodeState } from './world/simulated-node.js';
-export * from './deprecated.js';

@@ -7,4 +7,3 @@ export { toHex, utf8Encode } from './text.js';
 export { MalformedBytes } from './malformed-bytes.js';
 export { compare } from 'uint8arrays/compare';
 export { equals } from 'uint8arrays/equals';
-export * from './deprecated.js';

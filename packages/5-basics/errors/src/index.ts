@@ -10,4 +10,3 @@ export {
   maybe,
 } from './flotilla-error.js';
 export { decodeError, encodeError } from './wire-form.js';
-export * from './deprecated.js';

@@ -3,4 +3,3 @@ export { onAbort } from './on-abort.js';
 export { promptTimers } from './prompt-timers.js';
 export type { Runtime, Timer } from './runtime.js';
 export { type Deadline, delay, turn, withDeadline } from './waits.js';
-export * from './deprecated.js';

@@ -34,8 +34,6 @@ export interface PlacementInput {
   readonly memory?: ReadonlyMap<number, NodeMemory>;
   /** The leader of each group, as far as it is known: a follower is moved rather than a leader. */
   readonly leaders?: ReadonlyMap<number, number>;
-  /** @deprecated Use `labels`. The zone of each node that names one. */
-  readonly domains?: ReadonlyMap<number, string>;
 }
 
 /** Fewer voters tolerate no failure. */
@@ -71,8 +69,7 @@ export class PlacementRule {
 
   /** @param pace `at-once`: the planned moves start now, beside those in flight. `in-turn`: they can wait for room */
   constructor(input: PlacementInput, pace: 'at-once' | 'in-turn' = 'in-turn') {
-    // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
-    const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
+    const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>() } = input;
     this.#input = input;
     this.#copying = pace === 'at-once' ? new Map() : undefined;
     this.candidates = candidateNodes(topology, reachable).filter((node) => input.dead?.has(node) !== true);
@@ -80,7 +77,7 @@ export class PlacementRule {
       (candidate) => input.provisional?.has(candidate) !== true && input.avoided?.has(candidate) !== true,
     );
     this.memory = new MemoryLedger(memory, targets);
-    const levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
+    const levels = failureDomains(labels ?? new Map());
     // A level at which no two nodes share a domain, such as `host`, cannot tell two placements apart.
     this.#levels = levels.filter((level) => new Set(level.domains.values()).size < level.domains.size);
     this.#fewestNeighbours = this.#levels.map((level) =>

@@ -170,24 +170,23 @@ describe('healing', () => {
   });
 });
 
-// oxlint-disable typescript/no-deprecated -- `domains` is released, so it stays tested.
 describe('failure domains', () => {
-  const zones = (...names: readonly string[]): ReadonlyMap<number, string> =>
-    new Map(names.map((name, at) => [at + 1, name]));
+  const zones = (...names: readonly string[]): ReadonlyMap<number, string[]> =>
+    new Map(names.map((name, at) => [at + 1, [`zone=${name}`]]));
 
   test('replicas spread over zones, even if replica counts are already equal', () => {
     const cluster = clusterOf({ 1: [[1, 2, 3]], 2: [[4, 5, 6]] }, 1, 2, 3, 4, 5, 6);
-    const domains = zones('a', 'a', 'b', 'b', 'c', 'c');
-    const { input } = settled(inputOf(cluster, { domains }));
+    const labels = zones('a', 'a', 'b', 'b', 'c', 'c');
+    const { input } = settled(inputOf(cluster, { labels }));
     for (const { voters } of dataGroups(input)) {
-      expect(new Set(voters.map((voter) => domains.get(voter))).size).toBe(3);
+      expect(new Set(voters.map((voter) => labels.get(voter)?.[0])).size).toBe(3);
     }
     expect(loads(input)).toEqual([1, 1, 1, 1, 1, 1]);
   });
 
   test('a dead node is replaced within its zone if the group already uses the other zones', () => {
     const cluster = clusterOf({ 1: [[1, 2, 3]] }, 1, 2, 3, 4, 5);
-    const input = inputOf(cluster, { domains: zones('a', 'b', 'c', 'a', 'c'), dead: new Set([3]) });
+    const input = inputOf(cluster, { labels: zones('a', 'b', 'c', 'a', 'c'), dead: new Set([3]) });
     expect(planReplicaMoves(away(input, 3))).toEqual([{ group: 1, from: 3, to: 5, reason: 'repair' }]);
   });
 });

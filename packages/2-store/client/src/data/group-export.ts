@@ -59,7 +59,7 @@ export interface GroupPage {
    * pages.
    */
   readonly first: boolean;
-  /** Pairs of all keyspaces, as `readStoredPairs` of `@flotilla/kv/protocol` reads them. */
+  /** Pairs of all keyspaces, in the form of a backup file. */
   readonly pairs: Uint8Array;
 }
 

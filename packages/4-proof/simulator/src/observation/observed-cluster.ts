@@ -20,16 +20,6 @@ export class ObservedCluster {
   /** The computer of the current observation, if it has one. */
   computer: ObservedComputer | undefined = undefined;
 
-  /** @deprecated Use `computers`. */
-  get machines(): Map<string, ObservedComputer> {
-    return this.computers;
-  }
-
-  /** @deprecated Use `computer`. */
-  get machine(): ObservedComputer | undefined {
-    return this.computer;
-  }
-
   observe(observation: Observation): void {
     this.observations++;
     this.subject = undefined;

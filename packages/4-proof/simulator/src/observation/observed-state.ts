@@ -126,11 +126,6 @@ export class ObservedReplica {
     this.nodeId = nodeId;
   }
 
-  /** @deprecated Use `computer`. */
-  get machine(): ObservedComputer {
-    return this.computer;
-  }
-
   get isLeader(): boolean {
     return this.role === Role.Leader && this.stopped === undefined;
   }

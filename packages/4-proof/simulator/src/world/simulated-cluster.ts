@@ -109,11 +109,6 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     for (const name of names) this.addComputer(name);
   }
 
-  /** @deprecated Use `nodes`. */
-  protected get machines(): Map<string, SimulatedNode> {
-    return this.computers;
-  }
-
   get layout(): ComputerLayout {
     return this.#options.layout ?? {};
   }
@@ -136,11 +131,6 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   addComputer(name: string = this.#freeName()): SimulatedNode {
     if (this.computers.has(name)) throw new Error(`there is a computer ${name} already`);
     return this.#add(name, name, {});
-  }
-
-  /** @deprecated Use `addComputer`. */
-  addMachine(name?: string): SimulatedNode {
-    return this.addComputer(name);
   }
 
   #freeName(): string {
@@ -281,11 +271,6 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   computerOf(nodeId: number): string | undefined {
     for (const { name, running } of this.computers.values()) if (running?.nodeId === nodeId) return name;
     return undefined;
-  }
-
-  /** @deprecated Use `computerOf`. */
-  machineOf(nodeId: number): string | undefined {
-    return this.computerOf(nodeId);
   }
 
   /** Runs work in the background. Expected errors are noted in the story, and others are violations. */

@@ -59,8 +59,8 @@ await Promise.all([
     ...shared,
     format: 'cjs',
     entry: { ...entries('.js'), ...ENGINE_LOADERS },
-    // uint8arrays, cborg, jose, js-tokens and @noble/hashes only exist as ES modules, which Jest cannot require.
-    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|jose|js-tokens|@noble)\b/],
+    // These libraries only exist as ES modules, which Jest cannot require.
+    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|jose|js-tokens|pretty-bytes|@noble|@exodus)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
     treeshake: true,
     inject: ['tools/build/sandbox-globals.mjs'],

@@ -165,7 +165,7 @@ describe('restoring', () => {
 
   test('data too large for one server is refused with its size, and fits when spread over several', async () => {
     const quotaBytes = 310_000;
-    await expect(restore(backup(4), { quotaBytes })).rejects.toThrow(/390\.9 KiB.* 302\.7 KiB.*at least 4 servers/);
+    await expect(restore(backup(4), { quotaBytes })).rejects.toThrow(/391 KiB.* 303 KiB.*at least 4 servers/);
     await expect(restore(backup(4), { quotaBytes: 50_000 })).rejects.toThrow(/Group 1 alone takes 97\.7 KiB/);
     expect(await readdir(folder)).toEqual(['backup']);
     const { servers } = await restore(backup(4), { quotaBytes, servers: [1, 2, 3, 4].map((id) => `ws://n${id}:7101`) });

@@ -76,11 +76,11 @@ describe('settings', () => {
     expect(values.get('nodeName')).toBe('Käthe');
   });
 
-  test('a file in a legacy code page is refused with the line', async () => {
+  test('a file in a legacy code page is refused with the advice to save it as UTF-8', async () => {
     const file = await fileWith(Buffer.from('{\n"nodeName": "Käthe"}', 'latin1'));
     await expect(loadSettings({ ...nothing, file })).rejects.toMatchObject({
       code: 'InvalidConfig',
-      message: expect.stringMatching(/line 2: byte 0xE4 is not valid UTF-8/),
+      message: expect.stringMatching(/Save the file as UTF-8/),
     });
   });
 

@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { MalformedText } from '@flotilla/bytes/text-file';
+import { MalformedText } from '@flotilla/bytes/internal/text-file';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { isNotCapable, readTextFile } from '@flotilla/node/internal';
 

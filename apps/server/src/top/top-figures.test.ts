@@ -53,7 +53,7 @@ test('files have a column of their own, and are unknown on a member that does no
   ]);
   const figures = topFigures({ atMs: 0, answers, stores }, { atMs: 1_000, answers, stores });
   expect([...figures.nodes, ...figures.groups].map(({ fileBytes }) => fileBytes)).toEqual([null, 4_096, 4_096]);
-  expect(topLines(figures).at(-1)).toMatch(/100 B +4.0 KiB$/);
+  expect(topLines(figures).at(-1)).toMatch(/100 B +4 KiB$/);
 });
 
 test('a small screen still shows the latest moves and any group without a reachable replica', () => {

@@ -17,10 +17,14 @@ async function fileWith(...parts: readonly Uint8Array[]): Promise<string> {
 test.each([
   ['utf8', 'utf8'],
   ['utf16le', 'utf16le'],
-  ['utf8', 'utf16le'],
 ] as const)('a PEM file joined from files in %s and %s has both certificates', async (first, second) => {
   const path = await fileWith(Buffer.from(FROM_WINDOWS, first), Buffer.from(FROM_WINDOWS, second));
   expect(await readPemFile(path)).toBe(PEM + PEM);
+});
+
+test('a PEM file that mixes encodings is refused, so that no certificate is skipped', async () => {
+  const path = await fileWith(Buffer.from(FROM_WINDOWS, 'utf8'), Buffer.from(FROM_WINDOWS, 'utf16le'));
+  await expect(readPemFile(path)).rejects.toMatchObject({ name: 'MalformedText' });
 });
 
 test('a text file above 16 MiB is refused', async () => {

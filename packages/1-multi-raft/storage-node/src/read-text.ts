@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { decodeTextFile } from '@flotilla/bytes/text-file';
+import { decodeTextFile } from '@flotilla/bytes/internal/text-file';
 
 const TEXT_BYTES_MAX = 16 * 1_048_576;
 
@@ -13,11 +13,8 @@ export async function readTextFile(path: string): Promise<string> {
  * @throws what the file system throws, and MalformedText
  */
 export async function readPemFile(path: string): Promise<string> {
-  // A file that was joined from several has byte order marks inside, and may have UTF-16 from PowerShell's `>>` after
-  // UTF-8. A parser would skip those certificates.
-  return decodeTextFile(await readBytes(path), { malformed: 'replace' })
-    .replaceAll('\n\0\n', '\n')
-    .replaceAll(/[\0\uFEFF\uFFFD]/g, '');
+  // A file that was joined from several has byte order marks inside. A parser would skip the certificate after each.
+  return decodeTextFile(await readBytes(path), { malformed: 'replace' }).replaceAll('\uFEFF', '');
 }
 
 /** Reads as a stream, because a pipe or a device has no size. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { decodeTextFile } from '@flotilla/bytes/text-file';
+import { decodeTextFile } from '@flotilla/bytes/internal/text-file';
 import { runCli } from './cli.js';
 
 process.exitCode = runCli(process.argv.slice(2), {

@@ -1,7 +1,8 @@
 import { concat } from '@flotilla/bytes';
+import { MalformedText, textFileDecoder } from '@flotilla/bytes/internal/text-file';
 import { aborted, badArgument, invalidArgument, isBytes } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
-import { badLine, type FoundObject, ObjectSplitter } from './object-splitter.js';
+import { type FoundObject, ObjectSplitter, placeText } from './object-splitter.js';
 
 /** Lines, or chunks of text or bytes. */
 type Chunks = Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array> | WebStream;
@@ -32,8 +33,6 @@ const OTHER_FORMATS: readonly (readonly [head: string, advice: string])[] = [
   ['(\u00B5/\u00FD', 'compressed with zstd. Unpack it first'],
   ['\u00FD7zX', 'compressed with xz. Unpack it first'],
   ['BZh', 'compressed with bzip2. Unpack it first'],
-  ['\u00FF\u00FE\0\0', 'UTF-32. Save it as UTF-8'],
-  ['\0\0\u00FE\u00FF', 'UTF-32. Save it as UTF-8'],
 ];
 
 export function canBeReadTwice(source: ImportSource): boolean {
@@ -62,8 +61,8 @@ export async function* objectsOf(source: ImportSource, signal?: AbortSignal): As
       isLineOpen = !chunk.endsWith('\n');
     }
   } else {
-    const plain = head.startsWith('\u001F\u008B') ? await peek(gunzip(all)) : { head, all };
-    for await (const text of decode(plain.all, plain.head ?? '', splitter)) yield splitter.push(text);
+    const plain = startsWith(head, '\u001F\u008B') ? await peek(gunzip(all)) : { head, all };
+    for await (const text of decode(plain.all, plain.head ?? new Uint8Array(0), splitter)) yield splitter.push(text);
   }
   splitter.end();
 }
@@ -117,8 +116,8 @@ async function* abortable(chunks: AsyncGenerator, signal: AbortSignal | undefine
   }
 }
 
-/** The first bytes, one character each, and all chunks. `head` is undefined unless the source has bytes. */
-async function peek(chunks: AsyncGenerator): Promise<{ head: string | undefined; all: AsyncGenerator }> {
+/** The first bytes, and all chunks. `head` is undefined unless the source has bytes. */
+async function peek(chunks: AsyncGenerator): Promise<{ head: Uint8Array | undefined; all: AsyncGenerator }> {
   let next = await chunks.next();
   while (isBytes(next.value) && next.value.length < HEAD_BYTES) {
     const more = await chunks.next();
@@ -134,7 +133,7 @@ async function peek(chunks: AsyncGenerator): Promise<{ head: string | undefined;
       await chunks.return(undefined);
     }
   };
-  return { head: isBytes(first.value) ? toOneByteString(first.value.subarray(0, HEAD_BYTES)) : undefined, all: all() };
+  return { head: isBytes(first.value) ? first.value.subarray(0, HEAD_BYTES) : undefined, all: all() };
 }
 
 function bytesOfChunk(chunk: unknown): Uint8Array {
@@ -164,37 +163,19 @@ async function* gunzip(chunks: AsyncGenerator): AsyncGenerator {
   }
 }
 
-async function* decode(chunks: AsyncGenerator, head: string, splitter: ObjectSplitter): AsyncGenerator<string> {
-  const encoding = encodingOf(head);
-  // The strict decoder finds a fault, and the lenient one shows where it is.
-  const [strict, lenient] = [new TextDecoder(encoding, { fatal: true }), new TextDecoder(encoding)];
-  const isValid = (bytes?: Uint8Array): boolean => {
-    try {
-      strict.decode(bytes, { stream: bytes !== undefined });
-      return true;
-    } catch {
-      return false;
-    }
-  };
-  const invalid = (): Error =>
-    badLine(splitter.place, `the text is not valid ${encoding.toUpperCase()}. Save the file as UTF-8`);
-  for await (const chunk of chunks) {
-    const bytes = bytesOfChunk(chunk);
-    const text = lenient.decode(bytes, { stream: true });
-    if (isValid(bytes)) yield text;
-    else {
-      yield text.slice(0, text.indexOf('\uFFFD'));
-      throw invalid();
-    }
+async function* decode(chunks: AsyncGenerator, head: Uint8Array, splitter: ObjectSplitter): AsyncGenerator<string> {
+  const [, advice] = OTHER_FORMATS.find(([start]) => startsWith(head, start)) ?? [];
+  if (advice !== undefined) throw invalidArgument('source', `the input is ${advice}`);
+  const decodePiece = textFileDecoder(head);
+  try {
+    for await (const chunk of chunks) yield decodePiece(bytesOfChunk(chunk), false);
+    yield decodePiece(new Uint8Array(0), true);
+  } catch (error) {
+    if (!(error instanceof MalformedText)) throw error;
+    throw invalidArgument('source', `${placeText(splitter.place)} or later: ${error.message}`);
   }
-  splitter.end();
-  if (!isValid()) throw invalid();
 }
 
-/** JSON begins with an ASCII character, so UTF-16 shows even without a byte order mark. */
-function encodingOf(head: string): string {
-  const [, advice] = OTHER_FORMATS.find(([start]) => head.startsWith(start)) ?? [];
-  if (advice !== undefined) throw invalidArgument('source', `the input is ${advice}`);
-  if (head.startsWith('\u00FE\u00FF') || head[0] === '\0') return 'utf-16be';
-  return head.startsWith('\u00FF\u00FE') || head[1] === '\0' ? 'utf-16le' : 'utf-8';
+function startsWith(head: Uint8Array, start: string): boolean {
+  return toOneByteString(head).startsWith(start);
 }

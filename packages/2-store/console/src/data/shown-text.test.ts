@@ -24,5 +24,5 @@ test('a duration has its two largest units', () => {
 });
 
 test('a size has the largest unit that fits', () => {
-  expect([0, 1_023, 1_536, 2 ** 30].map(sizeText)).toEqual(['0 bytes', '1023 bytes', '1.5 KiB', '1 GiB']);
+  expect([0, 1_023, 1_536, 2 ** 30].map(sizeText)).toEqual(['0 B', '1023 B', '1.5 KiB', '1 GiB']);
 });

@@ -1,9 +1,9 @@
 // How stored bytes, sizes and times read on the page.
+import prettyBytes from 'pretty-bytes';
 
 /** Characters that are invisible, or that would reorder the text around them. Tabs and line feeds stay. */
 const UNPRINTABLE = /(?![\t\n])[\p{Cc}\p{Bidi_Control}]/gu;
 const JSON_COLUMNS = 40;
-const SIZE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
 const TIME_UNITS = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -37,8 +37,7 @@ export function jsonText(value: unknown, indent: string = ''): string {
 }
 
 export function sizeText(bytes: number): string {
-  const power = Math.min(SIZE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${Number((bytes / 1_024 ** power).toFixed(1))} ${SIZE_UNITS[power]}`;
+  return prettyBytes(bytes, { binary: true });
 }
 
 /** Such as `3 h 5 min`: the two largest units. */

@@ -23,7 +23,7 @@ import { type ClusterTopology, decodedNodeFault, type NodeInfo, TOPOLOGY_LIMITS 
 import { VSHARD_COUNT } from './vshard/vshard.js';
 
 const VERSION = 1;
-/** A routing table with moves of keyspaces, from cluster level 7. */
+/** A routing table with moves of keyspaces. */
 const MOVES_VERSION = 2;
 const TEXT = utf8(512);
 

@@ -90,7 +90,7 @@ export async function connectSession(
 }
 
 /**
- * A busy listener without a relay, or of release 0.7, may answer with bytes that were meant for an earlier connection.
+ * A busy listener without a relay may answer with bytes that were meant for an earlier connection.
  */
 export async function openSession(url: string, options: ConnectOptions): Promise<QuicSession> {
   for (let attempt = 1; ; attempt++) {

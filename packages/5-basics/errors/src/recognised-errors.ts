@@ -1,24 +1,20 @@
-// Errors that the other side of a connection tells from others of their code. Earlier releases know them only by the
-// texts below, so these are part of the protocol and never change. The rest of a message may.
-// A new case gets a field in `details` instead.
+// Errors that the other side of a connection tells from others of their code. The constants below are part of the
+// protocol and never change. A new case gets a field in `details`.
 import { FlotillaError, isFlotillaError } from './flotilla-error.js';
 import { awaitsRenewal, malformedFrame } from './named-errors.js';
 
-const TOKEN_EXPIRED = 'the token has expired';
-const REMOVED = 'was taken out of the cluster';
 const UNKNOWN_OPERATION = 'unknown operation';
 
 /** The `resource` of Overloaded when a connection has too many watches. */
 export const WATCHES_OF_CONNECTION = 'watches on one connection';
 
 export function tokenExpired(): FlotillaError<'Unauthorized'> {
-  return awaitsRenewal('token', TOKEN_EXPIRED);
+  return awaitsRenewal('token', 'the token has expired');
 }
 
-/** Whether a token was refused only because of its time. Servers before 0.6 do not send `awaits`. */
+/** Whether a token was refused only because of its time. */
 export function awaitsToken(error: unknown): error is FlotillaError<'Unauthorized'> {
-  if (!isFlotillaError(error, 'Unauthorized')) return false;
-  return error.details.awaits === 'token' || error.details.reason === TOKEN_EXPIRED;
+  return isFlotillaError(error, 'Unauthorized') && error.details.awaits === 'token';
 }
 
 /** A server does not have the admin operation that a client has named. */
@@ -32,14 +28,13 @@ export function isUnknownOperation(error: unknown): error is FlotillaError<'Malf
 
 export function removedFromCluster(node: number): FlotillaError<'UnknownIncarnation'> {
   const advice = 'Start it with an empty data folder and existingCluster (--existing-cluster) to join again';
-  const message = `node ${node} ${REMOVED}; its id is not used again. ${advice}`;
+  const message = `node ${node} was taken out of the cluster; its id is not used again. ${advice}`;
   return new FlotillaError('UnknownIncarnation', { message, details: { node, state: 'decommissioned' } });
 }
 
-/** Tells a removal from a wiped or copied disk. Nodes before 0.6 do not send `state`. */
+/** Tells a removal from a wiped or copied disk. */
 export function isRemoval(error: unknown): boolean {
-  if (!isFlotillaError(error, 'UnknownIncarnation')) return false;
-  return error.details.state === 'decommissioned' || error.message.includes(REMOVED);
+  return isFlotillaError(error, 'UnknownIncarnation') && error.details.state === 'decommissioned';
 }
 
 /** The `resource` of the error with which a group that is being copied refuses a write. */

@@ -1,6 +1,7 @@
-import type { LogEngine, NodeStorage, RecoveredGroup } from '@flotilla/storage';
+import type { LogEngine, NodeStorage } from '@flotilla/storage';
 import { firstRoster, type Roster } from '../host/catalog/roster.js';
 import { refuseOption } from '../host/options/option-checks.js';
+import { inspectLogWithoutCatalog } from '../migrations/log-without-catalog.js';
 import { type Applicant, rosterToFound, rosterToJoin, rosterToRestart } from './group-admission.js';
 import { ONLY_GROUP } from './members.js';
 import { readFolder, type StandaloneCatalog } from './standalone-catalog.js';
@@ -24,10 +25,9 @@ export async function openGroupFolder(storage: NodeStorage, applicant: Applicant
   let log = await storage.log(0);
   let stored = founders === undefined ? undefined : (record.roster ?? firstRoster(founders, false));
   if (stored === undefined) {
-    // A folder of release 0.1.0 has a log, and nothing in its catalog.
-    const groups = await log.recover();
-    if (groups.length > 0) stored = firstRoster(applicant.members.keys(), false);
-    log = recoveredLog(log, [...groups]);
+    const found = await inspectLogWithoutCatalog(log);
+    if (found.hasGroup) stored = firstRoster(applicant.members.keys(), false);
+    log = found.log;
   }
   const enter = applicant.join ? rosterToJoin : rosterToFound;
   const roster = await (stored === undefined ? enter(applicant) : rosterToRestart(applicant, stored));
@@ -40,19 +40,4 @@ export async function openGroupFolder(storage: NodeStorage, applicant: Applicant
 export async function saveRoster({ catalog, replicas }: StandaloneCatalog, roster: Roster): Promise<void> {
   await catalog.saveRoster(roster);
   await replicas.add(ONLY_GROUP, roster.founders, () => undefined);
-}
-
-/** An engine recovers once. This one hands on the groups that were found, and does not keep their entries. */
-function recoveredLog(log: LogEngine, groups: RecoveredGroup[]): LogEngine {
-  return {
-    durability: log.durability,
-    recover: () => Promise.resolve(groups.splice(0)),
-    append: (batch) => log.append(batch),
-    scrub: async (scrubber) => log.scrub?.(scrubber),
-    watchDamage: (listener) => log.watchDamage?.(listener),
-    ...(log.readEntries && { readEntries: log.readEntries.bind(log) }),
-    stats: () => log.stats(),
-    close: () => log.close(),
-    [Symbol.asyncDispose]: () => log.close(),
-  };
 }

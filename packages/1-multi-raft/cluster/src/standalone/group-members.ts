@@ -80,7 +80,7 @@ export class GroupMembers implements ChangingMembers {
   }
 
   connected(node: number): void {
-    // A failure needs no retry: the peer is of an earlier release, or the next connection brings another exchange.
+    // A failure needs no retry: the next connection brings another exchange.
     const links = this.#parts?.links;
     if (links !== undefined) this.#exchange((body, signal) => links.request(node, body, signal)).catch(() => undefined);
   }

@@ -42,7 +42,7 @@ export interface Prober {
   readonly stopping: AbortSignal;
 }
 
-/** Asks the other listed members which group they belong to. Omits those that are down, or of an earlier release. */
+/** Asks the other listed members which group they belong to. Omits those that are down. */
 export async function probeMembers(prober: Prober): Promise<ProbedMember[]> {
   const { id, members } = prober;
   const others = new Set([...members.values()].filter((address) => address !== members.get(id)));

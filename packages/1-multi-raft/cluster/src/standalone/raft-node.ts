@@ -230,8 +230,8 @@ export class RaftNode extends StandaloneNode {
    * Resolves once it has caught up and votes. After a Timeout (default 60,000 ms) it stays without a vote: call again
    * to go on, or remove it.
    *
-   * Rejects with InvalidArgument, NodeIdCollision if the id is or was in use, IncompatibleVersion if a member runs an
-   * earlier release, Timeout, GroupStopped, Aborted or Shutdown.
+   * Rejects with InvalidArgument, NodeIdCollision if the id is or was in use, Timeout, GroupStopped, Aborted or
+   * Shutdown.
    */
   async addMember(id: number, address: string, options: CallOptions = {}): Promise<void> {
     checkNodeId('id', id);

@@ -9,7 +9,7 @@ const OF_VSHARDS = refine(struct({ child: varint, vshards: list(varint) }), ({ v
   return isValid ? undefined : 'a split must name valid vShards in ascending order';
 });
 
-/** The byte format of a split. One without vShards has a range of keyspaces, which needs cluster level 7. */
+/** The byte format of a split. One without vShards has a range of keyspaces. */
 export const SPLIT: Codec<Split> = {
   write: (writer, split) => {
     OF_VSHARDS.write(writer, split);

@@ -35,10 +35,10 @@ export interface SessionCommand {
   readonly vshard: number;
   /**
    * Lets the command open its session, which then needs no registration. All commands of that session must carry the
-   * same values. Needs cluster level 5.
+   * same values.
    */
   readonly opens?: { readonly generation: number; readonly ttlMs: number } | undefined;
-  /** The command is refused unless its registered session has this stamp. Not with `opens`. Needs cluster level 6. */
+  /** The command is refused unless its registered session has this stamp. Not with `opens`. */
   readonly stamp?: number | undefined;
   readonly command: Uint8Array;
 }
@@ -55,7 +55,7 @@ export interface RegisterSession {
   readonly ttlMs: number;
   /**
    * A random number that tells this session from earlier and later ones with the same id. A session that exists keeps
-   * its stamp. The result is the session's stamp, as a varint. Needs cluster level 6.
+   * its stamp. The result is the session's stamp, as a varint.
    */
   readonly stamp?: number | undefined;
 }

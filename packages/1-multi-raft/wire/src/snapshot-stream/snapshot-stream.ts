@@ -20,10 +20,10 @@ export interface SnapshotStreamHeader {
   readonly checksum: number;
   /** Offset in the content at which the stream begins. Above 0, it resumes an earlier transfer. */
   readonly offset: number;
-  /** From cluster level 9: the size of the files that restoring it writes, which may be far larger than `size`. */
+  /** The size of the files that restoring it writes, which may be far larger than `size`. */
   readonly restoredBytes?: number | undefined;
   /**
-   * From level 10, and only with `restoredBytes`: the id of a snapshot that is sent while it is read. `size` then
+   * Only with `restoredBytes`: the id of a snapshot that is sent while it is read. `size` then
    * equals `offset`, `checksum` is 0, and a mark with the checksum follows the content.
    */
   readonly streamedId?: number | undefined;

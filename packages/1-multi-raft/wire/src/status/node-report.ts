@@ -19,15 +19,13 @@ export interface GroupReport {
   readonly quiescent: boolean;
   /** Why the group stopped; null while it runs. */
   readonly stopped: string | null;
-  /**
-   * Linearizable reads that this replica was asked for since it was opened. Missing in reports of the first release.
-   */
+  /** Linearizable reads that this replica was asked for since it was opened. */
   readonly readsTotal?: number | undefined;
-  /** Whether this replica has yet to catch up after the start of its node. Missing before 0.5.0. */
+  /** Whether this replica has yet to catch up after the start of its node. */
   readonly catchingUp?: boolean | undefined;
-  /** The voters that are behind. Only a leader reports them, from 0.5.0 on. */
+  /** The voters that are behind. Only a leader reports them. */
   readonly trailing?: readonly TrailingVoterReport[] | undefined;
-  /** Why a snapshot of the group has found no space on this node's disk. From 0.10.0 on. */
+  /** Why a snapshot of the group has found no space on this node's disk. */
   readonly spaceShortage?: string | undefined;
 }
 
@@ -62,13 +60,13 @@ export interface PeerReport {
   /** State in the topology: joining, active, draining, decommissioned or learner. */
   readonly state: string;
   readonly connected: boolean;
-  /** Whether its heartbeats arrive: a frozen node stays connected for a while. Missing before 0.3.0. */
+  /** Whether its heartbeats arrive: a frozen node stays connected for a while. */
   readonly alive?: boolean | undefined;
-  /** Whether it has said that its memory quota is used up. Missing before 0.3.0. */
+  /** Whether it has said that its memory quota is used up. */
   readonly quotaExceeded?: boolean | undefined;
-  /** The measured round trip, in ms; null without a connection. Missing before 0.5.0. */
+  /** The measured round trip, in ms; null without a connection. */
   readonly roundTripMs?: number | null | undefined;
-  /** Bytes that wait for the link to it, or are on their way; null without a connection. Missing before 0.5.0. */
+  /** Bytes that wait for the link to it, or are on their way; null without a connection. */
   readonly backlogBytes?: number | null | undefined;
   /** Address of the connection; null without one. */
   readonly address: string | null;
@@ -86,7 +84,7 @@ export interface NodeReport {
   /** 32 hexadecimal digits; null until the node belongs to a cluster. */
   readonly clusterId: string | null;
   readonly addresses: readonly string[];
-  /** Such as `zone=a`. Missing before 0.3.0. */
+  /** Such as `zone=a`. */
   readonly labels?: readonly string[] | undefined;
   /** The labels of the nodes that should lead, best first. Missing if the node has no preference. */
   readonly leaderPreference?: readonly string[] | undefined;
@@ -96,7 +94,7 @@ export interface NodeReport {
    * failed.
    */
   readonly lifecycleDetail: string;
-  /** Why the node cannot write to its disk; null while it can. Missing before 0.3.0. */
+  /** Why the node cannot write to its disk; null while it can. */
   readonly storageProblem?: string | null | undefined;
   /** Cluster epoch: the number of times that group 0 got a leader. */
   readonly epoch: number;
@@ -107,23 +105,20 @@ export interface NodeReport {
   readonly topologyVersion: number;
   readonly routingVersion: number;
   readonly replicationFactor: number;
-  /**
-   * Formats that earlier releases cannot read are written only from a certain cluster level. Missing in reports of the
-   * first release.
-   */
+  /** Formats that earlier releases cannot read are written only from a certain cluster level. */
   readonly clusterLevel?: number | undefined;
   /**
    * Nodes that keep the cluster from the next level, as this node sees it: they are not connected, or run an earlier
    * release.
    */
   readonly levelHeldBackBy?: readonly number[] | undefined;
-  /** Whether an operator has paused all moves. Missing before 0.8.0, like the next. */
+  /** Whether an operator has paused all moves. */
   readonly movesPaused?: boolean | undefined;
   /** The disk space of its log, its snapshots and the folders of its machines. */
   readonly diskBytes?: number | undefined;
   /**
    * The nodes that must not lead. `reason` is `operator`, `slow-disk` or `freezes`. A cordon with a duration has its
-   * end, in ms since 1970. Missing before 0.7.0, like the next.
+   * end, in ms since 1970.
    */
   readonly cordons?:
     | readonly { readonly node: number; readonly reason: string; readonly untilMs?: number }[]
@@ -134,11 +129,10 @@ export interface NodeReport {
   readonly replaceDeadAfterMs?: number | undefined;
   readonly groups: readonly GroupReport[];
   readonly peers: readonly PeerReport[];
-  /** Missing in reports of the first release. */
   readonly otherGroups?: readonly OtherGroupReport[] | undefined;
-  /** Moves in the whole cluster, as of `metadataIndex`. Missing in reports of the first release. */
+  /** Moves in the whole cluster, as of `metadataIndex`. */
   readonly moves?: readonly MoveReport[] | undefined;
-  /** Replicas that do not catch up, or were given up lately. From group 0's leader, like the next. Since 0.8.0. */
+  /** Replicas that do not catch up, or were given up lately. From group 0's leader, like the next. */
   readonly stuckReplicas?:
     | readonly {
         readonly group: number;
@@ -154,16 +148,16 @@ export interface NodeReport {
   readonly probations?:
     | readonly { readonly node: number; readonly reason: string; readonly endsInMs: number }[]
     | undefined;
-  /** Removals that cannot end, each with a sentence that says why. From group 0's leader. Since 0.10.0. */
+  /** Removals that cannot end, each with a sentence that says why. From group 0's leader. */
   readonly blockedRemovals?: readonly { readonly node: number; readonly reason: string }[] | undefined;
-  /** Moves that have made no progress for `forMs`, and what they wait for. From group 0's leader. Since 0.11.0. */
+  /** Moves that have made no progress for `forMs`, and what they wait for. From group 0's leader. */
   readonly stalledMoves?:
     | readonly { readonly group: number; readonly forMs: number; readonly reason: string }[]
     | undefined;
-  /** Members that have no space for `groups`, which lack a replica, or for any. From group 0's leader. Since 0.11.0. */
+  /** Members that have no space for `groups`, which lack a replica, or for any. From group 0's leader. */
   readonly membersWithoutSpace?:
     | readonly { readonly node: number; readonly groups: readonly number[]; readonly reason: string }[]
     | undefined;
-  /** Splits that have begun and not ended. Missing in reports of the first release. */
+  /** Splits that have begun and not ended. */
   readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
 }

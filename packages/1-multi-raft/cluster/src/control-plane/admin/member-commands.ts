@@ -62,7 +62,6 @@ export class MemberCommands implements Members {
 
   async keep(node: number, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
-    // A leader of an earlier release would not know the command.
     await this.#options.decisions.decide({ kind: 'keep', node }, options);
   }
 
@@ -81,7 +80,6 @@ export class MemberCommands implements Members {
 
   async #changeCordon(command: CordonCommand, options: WaitOptions): Promise<void> {
     check('node', command.node, WHOLE);
-    // A leader of an earlier release would not know the command.
     await this.#options.decisions.decide(command, options);
   }
 

@@ -99,7 +99,7 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
 export interface TransferCommand {
   readonly group: number;
   readonly to: number;
-  /** From level 8. It only serves the balance, so a leader refuses it if it would lose long work. */
+  /** It only serves the balance, so a leader refuses it if it would lose long work. */
   readonly isOptional?: boolean | undefined;
 }
 
@@ -124,12 +124,12 @@ export type MemberCommand =
   | { readonly kind: 'add'; readonly node: number }
   | { readonly kind: 'remove'; readonly node: number }
   | { readonly kind: 'replace'; readonly node: number; readonly replacement: number }
-  /** Cancels the removal of a node that is still draining. Needs cluster level 2. */
+  /** Cancels the removal of a node that is still draining. */
   | { readonly kind: 'keep'; readonly node: number }
-  /** Keeps a node from leading. Needs cluster level 7, like the next. */
+  /** Keeps a node from leading. */
   | { readonly kind: 'cordon'; readonly node: number }
   | { readonly kind: 'uncordon'; readonly node: number }
-  /** A cordon that ends by itself, and keeps the node from being replaced until then. Needs cluster level 8. */
+  /** A cordon that ends by itself, and keeps the node from being replaced until then. */
   | { readonly kind: 'timed-cordon'; readonly node: number; readonly durationMs: number }
   | {
       readonly kind: 'pin';

@@ -10,7 +10,7 @@ interface GroupGeneration {
   readonly generation: number;
 }
 
-/** A leader tells a node without a replica the generations of sessions in its groups. Needs cluster level 5. */
+/** A leader tells a node without a replica the generations of sessions in its groups. */
 export const SESSION_GENERATIONS: RequestKind<readonly GroupGeneration[], undefined> = {
   id: RequestId.SessionGenerations,
   name: 'announce generations of sessions',

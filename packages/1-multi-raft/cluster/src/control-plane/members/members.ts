@@ -61,14 +61,12 @@ export interface Members {
   replace(oldNode: number, newNode: number, options?: WaitOptions): Promise<void>;
   /**
    * Cancels the removal of a node, which keeps its remaining replicas. Does nothing for a node that is not being
-   * removed. Rejects with InvalidArgument if the removal has finished, and with IncompatibleVersion below cluster level
-   * 2.
+   * removed. Rejects with InvalidArgument if the removal has finished.
    */
   keep(node: number, options?: WaitOptions): Promise<void>;
   /**
    * Keeps a server from leading, as before maintenance, and resolves when that is decided. Its groups then get other
-   * leaders, and it keeps its replicas. Rejects with InvalidArgument unless the cordoned servers stay a minority, and
-   * with IncompatibleVersion below cluster level 7, or 8 with a duration.
+   * leaders, and it keeps its replicas. Rejects with InvalidArgument unless the cordoned servers stay a minority.
    */
   cordon(node: number, options?: CordonOptions): Promise<void>;
   /** Lets a server lead again. One that is still slow is cordoned anew. */

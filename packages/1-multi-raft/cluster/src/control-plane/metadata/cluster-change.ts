@@ -9,9 +9,7 @@ export type TopologyChange =
   | { readonly kind: 'activate'; readonly node: number; readonly incarnation: string }
   /** Reserves an id for a new node. 0 means the next free one. */
   | { readonly kind: 'reserve'; readonly node: number }
-  /**
-   * Drains a node and then removes it. `reachable` is the proposer's view, so that all replicas compute the same plan.
-   */
+  /** Only in stored logs: see `migrations/drain-entry.ts`. `reachable` is the proposer's view. */
   | {
       readonly kind: 'drain';
       readonly node: number;

@@ -7,10 +7,7 @@ import {
   type GroupTarget,
   type NodeInfo,
   planJoin,
-  planRemoval,
-  planReplacement,
   type RoutingTable,
-  targetAfterStep,
   withGroupMembership,
   withNode,
   withNodeAddresses,
@@ -18,6 +15,7 @@ import {
   withVshardMoved,
 } from '@flotilla/routing/internal';
 import { nodeIdCollision } from '../../host/errors.js';
+import { targetsAfterDrain } from '../../migrations/drain-entry.js';
 import { ascends, type ClusterChange, type TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
@@ -131,19 +129,7 @@ function reserve(state: MetadataState, id: number): Changed {
 function drain(state: MetadataState, change: TopologyChange & { readonly kind: 'drain' }): MetadataState {
   const node = memberOf(state.topology, change.node);
   if (node.state === 'draining') return state;
-  const input = {
-    topology: state.topology,
-    table: targetTable(state),
-    remove: change.node,
-    replicationFactor: state.replicationFactor,
-    reachable: new Set(change.reachable),
-  };
-  const steps = change.replacement === 0 ? planRemoval(input) : planReplacement({ ...input, add: change.replacement });
-  const targets = new Map(state.targets);
-  for (const step of steps) {
-    const target = targets.get(step.group);
-    if (target !== undefined) targets.set(step.group, { ...target, ...targetAfterStep(target, step) });
-  }
+  const targets = targetsAfterDrain(state, change);
   return { ...state, topology: drained(state, node), targets };
 }
 

@@ -32,18 +32,18 @@ import {
   TOPOLOGY,
 } from './metadata-state.js';
 
-/** The steps of a split in group 0's log. They need cluster level 2. */
+/** The steps of a split in group 0's log. */
 export type SplitEntry =
   /** Reserves a child for these vShards. The result is the child's id. */
   | { readonly kind: 'split-begin'; readonly parent: number; readonly vshards: readonly number[] }
-  /** The same for a split between keyspaces. It needs cluster level 7. */
+  /** The same for a split between keyspaces. */
   | { readonly kind: 'split-keyspaces'; readonly parent: number; readonly keyspaces: KeyspaceRange }
   /** A quorum of the child has its first state on disk: the routing names the child from here on. */
   | { readonly kind: 'split-route'; readonly child: number }
   /** The parent has released the fork: both groups may move and split again. */
   | { readonly kind: 'split-end'; readonly child: number };
 
-/** The steps of a repair in group 0's log. They need cluster level 3. */
+/** The steps of a repair in group 0's log. */
 export type RepairEntry =
   /** Takes the lost nodes out of the cluster, and gives each group its voter. Planned at these versions. */
   | {
@@ -79,7 +79,7 @@ export type MetadataEntry =
   | { readonly kind: 'level'; readonly level: number; readonly nodes: number }
   /**
    * Drains a node and then removes it. The leader of group 0 planned the targets at `topologyVersion`; replicas only
-   * check that this version is still current. Needs cluster level 2.
+   * check that this version is still current.
    */
   | {
       readonly kind: 'departure';
@@ -89,7 +89,6 @@ export type MetadataEntry =
     }
   /**
    * As `departure`, but the targets are only those that need no copy. The rebalancer plans the others, a few at a time.
-   * Needs cluster level 7.
    */
   | {
       readonly kind: 'gradual-departure';
@@ -99,22 +98,20 @@ export type MetadataEntry =
       readonly topologyVersion: number;
       readonly targets: readonly GroupTarget[];
     }
-  /**
-   * Keeps a node from leading, or with no reason lets it lead again. Decided at this version. Needs cluster level 7.
-   */
+  /** Keeps a node from leading, or with no reason lets it lead again. Decided at this version. */
   | {
       readonly kind: 'cordon';
       readonly node: number;
       readonly reason: CordonReason | undefined;
       readonly topologyVersion: number;
     }
-  /** An operator's cordon that ends at this time, in ms since 1970. Needs cluster level 8, like the next. */
+  /** An operator's cordon that ends at this time, in ms since 1970. */
   | { readonly kind: 'timed-cordon'; readonly node: number; readonly untilMs: number; readonly topologyVersion: number }
   /** Keeps the rebalancer from starting moves and splits, or lets it go on. */
   | { readonly kind: 'pause'; readonly isPaused: boolean }
   /**
    * Sets new targets for groups. The leader of group 0 planned them at these versions; replicas only check that the
-   * versions are still current. Needs cluster level 2.
+   * versions are still current.
    */
   | {
       readonly kind: 'placement';
@@ -124,9 +121,7 @@ export type MetadataEntry =
       /** A draining node that stays after all; 0: none. */
       readonly kept: number;
     }
-  /**
-   * Sets the replication factor, with the targets that were planned for it as for `placement`. Needs cluster level 3.
-   */
+  /** Sets the replication factor, with the targets that were planned for it as for `placement`. */
   | {
       readonly kind: 'replication-factor';
       readonly replicationFactor: number;
@@ -134,13 +129,13 @@ export type MetadataEntry =
       readonly routingVersion: number;
       readonly targets: readonly GroupTarget[];
     }
-  /** As `admit`, but a new node enters no group. Needs cluster level 3. */
+  /** As `admit`, but a new node enters no group. */
   | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
-  /** Changes token keys or revocations. Needs cluster level 3, or 5 for SPIFFE ids. */
+  /** Changes token keys or revocations. */
   | { readonly kind: 'access'; readonly change: AccessChange }
-  /** A backup was completed at this time, in ms since 1970. Needs cluster level 6. */
+  /** A backup was completed at this time, in ms since 1970. */
   | { readonly kind: 'backup'; readonly wallClockMs: number }
-  /** Lets the cluster have databases. `nodes` are those that are known to keep files. Needs cluster level 9. */
+  /** Lets the cluster have databases. `nodes` are those that are known to keep files. */
   | { readonly kind: 'databases'; readonly nodes: readonly number[] }
   /** Applies all changes, or none if one is refused. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }

@@ -68,7 +68,7 @@ export abstract class NodeAdmin extends NodeGroups {
 
   /**
    * Runs a sweep of the rebalancer now, on group 0's leader. Resolves once the moves are decided. Rejects with
-   * NotReady, NotLeader, or IncompatibleVersion below cluster level 2.
+   * NotReady or NotLeader.
    */
   async rebalance(options: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
     checkChange('rebalance', options, { dryRun: FLAG });
@@ -80,7 +80,7 @@ export abstract class NodeAdmin extends NodeGroups {
 
   /**
    * Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on.
-   * Rejects as `rebalance` does, with IncompatibleVersion below cluster level 8.
+   * Rejects as `rebalance` does.
    */
   async pauseMoves(options: WaitOptions = {}): Promise<void> {
     checkChange('pauseMoves', options);
@@ -95,8 +95,7 @@ export abstract class NodeAdmin extends NodeGroups {
 
   /**
    * Splits vShards off into a new group on the same voters; resolves when the split has ended. Rejects with
-   * InvalidArgument, also while clients of release 0.1 are in use, with NotReady while the group moves or splits,
-   * or as `rebalance` does.
+   * InvalidArgument, with NotReady while the group moves or splits, or as `rebalance` does.
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     checkChange('split', options, { vshards: LIST });
@@ -114,8 +113,8 @@ export abstract class NodeAdmin extends NodeGroups {
 
   /**
    * Sets the number of voters of each data group, from 1 to 9. The groups follow one replica at a time. Rejects with
-   * InvalidArgument if there are fewer servers, with QuorumLost or UnsafeMembershipChange if a group could not follow,
-   * and with IncompatibleVersion below cluster level 3.
+   * InvalidArgument if there are fewer servers, and with QuorumLost or UnsafeMembershipChange if a group could not
+   * follow.
    */
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
     checkChange('setReplicationFactor', options, { wait: FLAG });
@@ -125,8 +124,7 @@ export abstract class NodeAdmin extends NodeGroups {
   /**
    * Continues each data group that lost its majority from its newest surviving replica, and takes the lost nodes out of
    * the cluster. Acknowledged writes may be lost. Resolves when the groups serve. Rejects with UnsafeMembershipChange
-   * if a named group has a majority or a group has no replica left, with QuorumLost if group 0 has no majority, and
-   * with IncompatibleVersion below cluster level 3.
+   * if a named group has a majority or a group has no replica left, and with QuorumLost if group 0 has no majority.
    */
   async repair(options: RepairOptions = {}): Promise<RepairResult> {
     checkOptionNames(options, ['signal', 'groups', 'dryRun', 'startLostGroupsEmpty', 'lostNodes']);

@@ -3,32 +3,26 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups, type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';
 
+const UNMEASURED: NodeMemory = { quotas: [], replicas: new Map() };
+
 /** The labels and the memory of the nodes that answered. */
 export function factsOf(loads: readonly NodeLoad[]): NodeFacts {
-  const sizes = new Map<number, number>();
-  for (const { disk } of loads) {
-    for (const [group, bytes] of disk?.groupBytes ?? []) sizes.set(group, Math.max(bytes, sizes.get(group) ?? 0));
-  }
   return {
     labels: new Map(loads.map(({ node, labels }) => [node, labels])),
-    memory: new Map(loads.map((load) => [load.node, withDisk(load.memory ?? estimatedMemory(load), load, sizes)])),
+    memory: new Map(loads.map((load) => [load.node, memoryWithDisk(load)])),
   };
 }
 
 /**
  * The disk counts as one more quota. Its limit is what the node uses and what is free, so other files on a large disk
  * do not make it seem full.
- *
- * @param sizes The largest replica of each group. It stands in for the snapshots that release 0.7 does not report
  */
-function withDisk(memory: NodeMemory, load: NodeLoad, sizes: ReadonlyMap<number, number>): NodeMemory {
-  const { disk, otherDiskBytes, groups } = load;
+function memoryWithDisk({ memory = UNMEASURED, disk, otherDiskBytes = 0 }: NodeLoad): NodeMemory {
   if (disk === undefined) return memory;
-  const unreported = otherDiskBytes === undefined ? groups.filter(({ group }) => sizes.has(group)) : [];
-  const held = new Map([...unreported.map(({ group }) => [group, sizes.get(group) ?? 0] as const), ...disk.groupBytes]);
-  const used = [...held.values()].reduce((sum, bytes) => sum + bytes, otherDiskBytes ?? 0);
+  const used = [...disk.groupBytes.values()].reduce((sum, bytes) => sum + bytes, otherDiskBytes);
   const replicas = new Map(memory.replicas);
-  for (const [group, bytes] of held) replicas.set(group, new Map(replicas.get(group)).set(DISK_QUOTA, bytes));
+  for (const [group, bytes] of disk.groupBytes)
+    replicas.set(group, new Map(replicas.get(group)).set(DISK_QUOTA, bytes));
   return { quotas: [...memory.quotas, { quota: DISK_QUOTA, used, limit: used + disk.freeBytes }], replicas };
 }
 
@@ -54,17 +48,4 @@ export function withShare(input: PlacementInput, group: number, share: number): 
     return { quotas, replicas: new Map(replicas).set(group, new Map(footprint)) };
   };
   return { ...input, memory: new Map([...(input.memory ?? [])].map(([node, memory]) => [node, shrunk(memory)])) };
-}
-
-/**
- * A node of release 0.2 reports no quotas, only the groups of which a second copy would not fit. Its free memory is
- * then below the smallest of these.
- */
-function estimatedMemory({ groups }: NodeLoad): NodeMemory {
-  const free = Math.min(...groups.flatMap(({ bytes, isShortOfMemory }) => (isShortOfMemory === true ? bytes : [])));
-  const footprint = (bytes: number): Map<string, number> => new Map(['data', 'memory'].map((quota) => [quota, bytes]));
-  return {
-    quotas: free === Infinity ? [] : [{ quota: 'data', used: 0, limit: free }],
-    replicas: new Map(groups.map(({ group, bytes }) => [group, footprint(bytes)])),
-  };
 }

@@ -62,11 +62,11 @@ export interface NodeLoad {
   readonly memory?: NodeMemory | undefined;
   /** Its free disk space, and what each replica takes: snapshot or folder, and log (default: unknown). */
   readonly disk?: DiskUsage | undefined;
-  /** Its other bytes on the disk, mostly of the log. Without it, `disk` counts only the folders of machines. */
+  /** Its other bytes on the disk, mostly of the log. */
   readonly otherDiskBytes?: number | undefined;
   /** The bytes in the folder of each replica, without its log, which grows and shrinks (default: unknown). */
   readonly fileBytes?: ReadonlyMap<number, number> | undefined;
-  /** The bytes that it has of incomplete snapshots, by group. Without it, no copy to this node counts as stuck. */
+  /** The bytes that it has of incomplete snapshots, by group (default: none). */
   readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
   /** The bytes so far of the snapshots that it is taking for other nodes, by group (default: none). */
   readonly preparedBytes?: ReadonlyMap<number, number> | undefined;

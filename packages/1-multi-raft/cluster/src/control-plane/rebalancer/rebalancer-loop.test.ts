@@ -272,19 +272,6 @@ describe('a sweep', () => {
     expect((await new Sweeps({ loads: { read } }).sweep()).moves).toHaveLength(moves);
   });
 
-  test('does not take a node of release 0.7 for full, whose report lacks its snapshots', async () => {
-    const sizes = new Map([1, 2, 3, 4, 5, 6, 7, 8].map((group) => [group, 1_000]));
-    const groups = [...sizes.keys()].map((group) => ({ group, writes: 0, reads: 0, bytes: 0 }));
-    const common = { labels: [], hears: [], cpu: 0, groups };
-    const read = async () => [
-      { ...common, node: 1, disk: { freeBytes: 8_000, groupBytes: new Map() } },
-      ...[2, 3].map((node) => ({ ...common, node, disk: { freeBytes: 8_000, groupBytes: sizes }, otherDiskBytes: 0 })),
-      { ...common, node: 4, groups: [] },
-    ];
-    const { moves } = await new Sweeps({ loads: { read } }).sweep();
-    expect(new Set(moves.map(({ reason }) => reason))).toEqual(new Set(['even']));
-  });
-
   test('moves one group at a time while a node is busy', async () => {
     const sweeps = new Sweeps();
     sweeps.nodes.set(2, 0.95);
@@ -538,7 +525,6 @@ describe('a move without progress', () => {
     { what: 'goes to a full disk', options: {}, change: { cannotWrite: true }, isStalled: true },
     { what: 'goes to a node that does not answer', options: {}, change: { node: 5 }, isStalled: true },
     { what: 'is still being copied', options: {}, change: { groups: [] }, isStalled: false },
-    { what: 'goes to a node of release 0.7', options: {}, change: { receivedBytes: undefined }, isStalled: false },
   ])('counts as stalled if it $what: $isStalled', async ({ options, change, isStalled }) => {
     const sweeps = moving(2, { ...options, intervalMs: 0 }, change);
     await sweeps.world.advance(70_000);

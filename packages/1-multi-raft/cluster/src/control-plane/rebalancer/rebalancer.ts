@@ -165,12 +165,8 @@ export class Rebalancer {
       });
   }
 
-  /**
-   * Asks group 0's leader for a sweep, or for its log of sweeps. Rejects with IncompatibleVersion below cluster level
-   * 2, or as `throughLeader` does.
-   */
+  /** Asks group 0's leader for a sweep, or for its log of sweeps. Rejects as `throughLeader` does. */
   async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
-    // A leader of an earlier release would not know the question.
     return this.#askLeader(question, wait);
   }
 

@@ -14,7 +14,7 @@ export interface SweepReport {
   readonly remark: string;
   /**
    * `settled`: no move could improve the placement. `moving`: it will improve by itself. `blocked`: it needs an
-   * operator, for the reasons in `remark`. Missing if the sweep was skipped or failed, or ran on an earlier release.
+   * operator, for the reasons in `remark`. Missing if the sweep was skipped or failed.
    */
   readonly placement?: 'settled' | 'moving' | 'blocked';
   readonly moves: readonly PlannedMove[];
@@ -53,7 +53,7 @@ export type RebalanceQuestion = 'sweep' | 'dry-run' | 'log';
 
 const REPORTS_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Asks group 0's leader, which answers with one report or with its log. Needs cluster level 2. */
+/** Asks group 0's leader, which answers with one report or with its log. */
 export const REBALANCE: LeaderRequest<RebalanceQuestion, readonly SweepReport[]> = {
   id: RequestId.Rebalance,
   name: 'rebalance',

@@ -4,7 +4,7 @@ import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import { type NodeLoad, totalsOn } from './node-load.js';
 
-/** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */
+/** The bytes of a group by vShard; empty if its state machine cannot tell. */
 export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
   id: RequestId.VshardSizes,
   name: 'sizes of vShards',

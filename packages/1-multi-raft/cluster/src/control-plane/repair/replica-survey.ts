@@ -36,7 +36,7 @@ const REPLICA = struct<SurveyedReplica>({
   released: IDS,
 });
 
-/** Asks a node for the state of its replicas of the given groups. Needs cluster level 3. */
+/** Asks a node for the state of its replicas of the given groups. */
 export const REPLICA_SURVEY: RequestKind<readonly number[], readonly SurveyedReplica[]> = {
   id: RequestId.ReplicaSurvey,
   name: 'survey of replicas',

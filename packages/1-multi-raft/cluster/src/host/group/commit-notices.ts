@@ -4,7 +4,7 @@ import type { AppliedWatermark } from './applied-watermark.js';
 import type { GroupRequests } from './group-requests.js';
 
 /**
- * The `context` of an acknowledgement whose sender can wait for the commit index. The core and older releases ignore
+ * The `context` of an acknowledgement whose sender can wait for the commit index. The core ignores
  * it.
  */
 const CAN_WAIT = 1;

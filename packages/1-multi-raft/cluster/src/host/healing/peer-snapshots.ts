@@ -14,7 +14,7 @@ interface WantedSnapshot {
   readonly index: number;
 }
 
-/** Asks a peer to send a snapshot. It is answered when the snapshot has arrived. Peers below level 7 refuse it. */
+/** Asks a peer to send a snapshot. It is answered when the snapshot has arrived. */
 export const SNAPSHOT_FOR_REBUILD: RequestKind<WantedSnapshot, undefined> = {
   id: RequestId.SnapshotForRebuild,
   name: 'snapshot for a rebuild',

@@ -3,9 +3,8 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { SESSION_GENERATION_MS } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink } from '../group/completion-sink.js';
-import type { StateMachine } from '../state-machine.js';
 import { encodeNextGeneration } from './session-generations.js';
-import { hasSessions, type SessionStateMachine } from './session-state-machine.js';
+import { hasSessions } from './session-state-machine.js';
 
 /** Interval between checks of the led groups, in ms. */
 const SCAN_MS = 1_000;
@@ -54,7 +53,7 @@ export class GenerationKeeper implements Disposable {
     const generations = new Map<number, number>();
     this.#led = new Map();
     for (const { id, isLeader, machine } of groups.set.all()) {
-      if (!isLeader || !hasGenerations(machine)) continue;
+      if (!isLeader || !hasSessions(machine)) continue;
       const { current, hasEnded } = machine.generations;
       const known = before.get(id);
       const led =
@@ -88,13 +87,8 @@ function firstGeneration(runtime: Runtime): number {
   return 1 + random.u16() * 2 ** 32 + random.u32();
 }
 
-/** A machine from a copy of an earlier release has sessions, but no generations. */
-function hasGenerations(machine: StateMachine): machine is SessionStateMachine {
-  return hasSessions(machine) && 'generations' in machine;
-}
-
 /** The generation that a local replica has applied; 0 if there is no replica, or it has none. */
 export function localGeneration(groups: HostedGroups, group: number): number {
   const machine = groups.set.get(group)?.machine;
-  return machine !== undefined && hasGenerations(machine) ? machine.generations.current : 0;
+  return machine !== undefined && hasSessions(machine) ? machine.generations.current : 0;
 }

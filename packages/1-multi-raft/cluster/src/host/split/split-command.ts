@@ -6,7 +6,7 @@ import { SPLIT, type Split } from '@flotilla/routing/internal';
 const FORK = 128;
 const RELEASE = 129;
 
-/** The entries of a split in the parent's log. Repeating one changes nothing. They need cluster level 2. */
+/** The entries of a split in the parent's log. Repeating one changes nothing. */
 export type SplitCommand =
   /** The vShards leave. The parent holds their state for the child. */
   | { readonly kind: 'fork'; readonly split: Split }

@@ -23,7 +23,7 @@ export { groupStopped, nodeIdCollision } from './host/errors.js';
 export { checkStateMachine, checkWait, TIMED } from './host/options/argument-checks.js';
 export { knownOptions } from './host/options/option-checks.js';
 export { ONLY_GROUP } from './standalone/members.js';
-export type { NodeSetup } from './standalone/standalone-node.js';
+export type { NodeSetup } from './standalone/node-parts.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export type { WriteBudget } from './host/group/write-budget.js';

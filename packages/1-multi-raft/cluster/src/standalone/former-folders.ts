@@ -2,7 +2,7 @@ import type { Group } from '../host/group/group.js';
 import { idsIn } from './member-change.js';
 import type { MemberFolders } from './member-folders.js';
 import type { ReplicaList } from './replica-list.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 /**
  * Lets a MultiRaft forget the folder of a node that is not connected, and not a member of any group here. Nothing that

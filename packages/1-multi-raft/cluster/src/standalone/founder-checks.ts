@@ -6,7 +6,7 @@ import type { LeftGroups } from './left-groups.js';
 import { idsIn } from './member-change.js';
 import type { PeerReplica, PeerReplicas, ReplicaSummary } from './peer-replicas.js';
 import type { ReplicaList } from './replica-list.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 const HOW_TO_GROW = 'call joinGroup on each new node, and changeMembers on the leader';
 /** A node whose messages are ignored is asked again after this long, since it may have been corrected (ms). */

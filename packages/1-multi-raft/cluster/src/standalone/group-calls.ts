@@ -11,7 +11,7 @@ import { type GroupMembers, notAdded } from './group-members.js';
 import { PROPOSE_TO_GROUP } from './leader-requests.js';
 import { CHANGE_MEMBERS, MemberSteps, type WantedChange } from './member-steps.js';
 import { ONLY_GROUP } from './members.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 /** A new member may have to fetch a snapshot first (ms). */
 const CHANGE_TIMEOUT_MS = 60_000;

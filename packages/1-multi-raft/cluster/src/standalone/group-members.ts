@@ -8,7 +8,7 @@ import { type Applicant, groupClusterId, memberRemoved, PROBE_PAUSE_MS, rosterTo
 import { idsIn } from './member-change.js';
 import { EXCHANGE_ROSTERS, ROSTER_TIMEOUT_MS } from './member-probe.js';
 import { ONLY_GROUP } from './members.js';
-import type { ChangingMembers, NodeParts } from './standalone-node.js';
+import type { ChangingMembers, NodeParts } from './node-parts.js';
 
 /** A member of the group of a RaftNode. */
 export interface GroupMember {

@@ -9,7 +9,7 @@ import type { GroupMembers } from './group-members.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
 import { checkMajority } from './member-majority.js';
 import { ONLY_GROUP } from './members.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 /** A member to add, one to remove, or both. */
 export interface WantedChange {

@@ -19,7 +19,8 @@ import { PeerReplicas } from './peer-replicas.js';
 import { ReplicaChanges } from './replica-changes.js';
 import type { ReplicaList } from './replica-list.js';
 import { readFolder } from './standalone-catalog.js';
-import { type NodeSetup, type RunningNode, StandaloneNode } from './standalone-node.js';
+import type { NodeSetup, RunningNode } from './node-parts.js';
+import { StandaloneNode } from './standalone-node.js';
 import type { StandaloneOptions } from './standalone-options.js';
 import type { StateMachine } from '../host/state-machine.js';
 

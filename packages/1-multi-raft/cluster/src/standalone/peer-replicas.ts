@@ -5,7 +5,7 @@ import { RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { idsIn } from './member-change.js';
 import { probeMember, type Prober, ROSTER_TIMEOUT_MS } from './member-probe.js';
 import type { ReplicaList } from './replica-list.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 /** What a MultiRaft node says about one of its replicas. */
 export interface ReplicaSummary {

@@ -20,7 +20,8 @@ import { type GroupMember, GroupMembers } from './group-members.js';
 import type { ProposeOptions } from './leader-waits.js';
 import type { WantedChange } from './member-steps.js';
 import { checkNodeId, ONLY_GROUP as GROUP } from './members.js';
-import { type NodeSetup, type RunningNode, StandaloneNode } from './standalone-node.js';
+import type { NodeSetup, RunningNode } from './node-parts.js';
+import { StandaloneNode } from './standalone-node.js';
 import type { StandaloneOptions } from './standalone-options.js';
 import type { StateMachine } from '../host/state-machine.js';
 

@@ -9,7 +9,7 @@ import { CONFIRM_MS } from './group-admission.js';
 import { idsIn } from './member-change.js';
 import { checkMajority, hasMajority } from './member-majority.js';
 import type { PeerReplicas } from './peer-replicas.js';
-import type { NodeParts } from './standalone-node.js';
+import type { NodeParts } from './node-parts.js';
 
 /** Wait before other nodes are asked again (ms). */
 const PAUSE_MS = 10;

@@ -1,4 +1,4 @@
-import { type GroupTarget, planRemoval, planReplacement, targetAfterStep } from '@flotilla/routing/internal';
+import { type GroupPlacement, planRemoval, planReplacement, targetAfterStep } from '@flotilla/routing/internal';
 import type { TopologyChange } from '../control-plane/metadata/cluster-change.js';
 import type { MetadataState } from '../control-plane/metadata/metadata-state.js';
 
@@ -9,7 +9,7 @@ import type { MetadataState } from '../control-plane/metadata/metadata-state.js'
 export function targetsAfterDrain(
   state: MetadataState,
   change: TopologyChange & { readonly kind: 'drain' },
-): Map<number, GroupTarget> {
+): Map<number, GroupPlacement> {
   const input = {
     topology: state.topology,
     table: { ...state.routing, groups: state.targets },

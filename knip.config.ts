@@ -16,11 +16,12 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'apps/playground': ['src/main.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
   'packages/3-applications/flotilla': [
     'e2e/{chat,counting}-program.mjs',
-    'e2e/{sqlite,tenants}-program.mjs',
+    'e2e/tenants-program.mjs',
     'e2e/soak/member-program.mjs',
   ],
   'packages/2-store/node': ['build-console.mjs'],
   'packages/1-multi-raft/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
+  'packages/3-applications/sqlite': ['test/testdata/write-single-databases.mjs'],
   'packages/3-applications/sqlite-engine': ['build-thread.mjs', 'src/threads/thread-main.ts!'],
   'packages/1-multi-raft/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],

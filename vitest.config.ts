@@ -117,7 +117,7 @@ const deno = unitTests('deno', {
     'packages/2-store/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
     'packages/1-multi-raft/quic-transport-ponyfill/test/*.test.ts',
     'packages/3-applications/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
-    'packages/3-applications/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
+    'packages/3-applications/sqlite/test/{commands,convert,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
     ...REPEATED,
   ],
   exclude: [

@@ -10,8 +10,7 @@ export const NIGHTLY_TESTS: readonly string[] = [
   'apps/server/e2e/{certificates,kubernetes,lock-command,memory,slow-links,spiffe}.test.ts',
   // CI keeps upgrade, databases-upgrade and quic.
   'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
-  // The single database. CI keeps its fast tests and packages/3-applications/flotilla/e2e/sqlite.test.ts.
-  'packages/3-applications/sqlite/test/{beside-plain-sqlite,healing,members}.slow.test.ts',
+  'packages/3-applications/sqlite/test/beside-plain-sqlite.slow.test.ts',
   // CI keeps streamed-snapshots and the members on small disks of tenant-room.
   'packages/3-applications/flotilla/e2e/full-disks.test.ts',
   // CI keeps rooms.

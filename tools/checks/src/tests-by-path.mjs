@@ -42,10 +42,7 @@ export const TESTS_BY_PATH = [
       ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
     ],
   ],
-  [
-    'packages/*/{sqlite,sqlite-engine}/**',
-    [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')],
-  ],
+  ['packages/*/{sqlite,sqlite-engine}/**', [...server('convert', 'sqlite-upgrade'), ...checks('sqlite-versions')]],
   ['packages/*/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
   ['packages/*/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],
   ['packages/*/{tabs,storage-browser,transport-message-port}/**', library('tabs')],

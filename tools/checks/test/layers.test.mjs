@@ -114,15 +114,6 @@ test('installing the client brings no code of a server, and the protocol no tran
   expect(brought('@flotilla/protocol')).not.toContain('@flotilla/transport');
 });
 
-test('the single database is loaded only on demand', () => {
-  const isSingle = (path) => path.startsWith('packages/3-applications/sqlite/src/deprecated-single-database/');
-  const found = imports.filter(({ file, target }) => isSingle(target) && !isSingle(file));
-  expect(found.map(({ file, isDynamic }) => [posix.basename(file), isDynamic]).toSorted()).toEqual([
-    ['in-memory.ts', true],
-    ['replicate-sqlite.ts', true],
-  ]);
-});
-
 test('only the files that assemble machines import the code of cluster level 3', () => {
   const isLegacy = (path) => path.startsWith('packages/3-applications/machine/src/legacy/');
   const found = importsOf('packages/3-applications/machine/src/').filter(

@@ -25,7 +25,7 @@ async function main([folder, listen, tls]) {
   const total = await member.of().add();
   await member.stop();
   const notes = await replicateSqlite({
-    folder: folder + '-sqlite', listen, ...(tls && { tls }), migrations: ['CREATE TABLE notes (id INTEGER)'],
+    folder: folder + '-sqlite', listen, numGroups: 1, ...(tls && { tls }), migrations: ['CREATE TABLE notes (id INTEGER)'],
     commands: { add: (db) => db.prepare('INSERT INTO notes VALUES (2) RETURNING id').get().id },
   });
   console.log(total, await notes.of().add());

@@ -23,14 +23,20 @@ export { groupStopped, nodeIdCollision } from './host/errors.js';
 export { checkStateMachine, checkWait, TIMED } from './host/options/argument-checks.js';
 export { knownOptions } from './host/options/option-checks.js';
 export { ONLY_GROUP } from './standalone/members.js';
-export type { NodeSetup } from './standalone/node-parts.js';
+export {
+  missingMajority,
+  newestMember,
+  readStoppedMember,
+  replayMember,
+  type StoppedMember,
+} from './standalone/stopped-member.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export type { WriteBudget } from './host/group/write-budget.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
-export { applyChecked, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
+export { applyChecked, type DiskMachine, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,
@@ -49,8 +55,7 @@ export {
   stopReplica,
   whenVoting,
 } from './control-plane/member-access.js';
-export type { HealingGuide, HealingPlan } from './host/healing/healing-guide.js';
-export { type PeerRequests, RequestId, type RequestKind } from './host/peers/peer-requests.js';
+export { RequestId, type RequestKind } from './host/peers/peer-requests.js';
 export { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './control-plane/metadata/access-state.js';
 export type { MetadataApi } from './control-plane/node/node-admin.js';
 export type { TokenKey } from './control-plane/metadata/access-state.js';

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type Sqlite from 'node:sqlite';
 import { isError } from '@flotilla/errors/internal';
@@ -22,11 +23,21 @@ const held = new Set<Sqlite.DatabaseSync>();
  * @returns `busy` if another process has the lock; undefined if a flag of Node has disabled SQLite
  */
 export function takeKernelLock(folder: string): KernelLock | 'busy' | undefined {
+  return lockWith(folder, false, 'PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
+}
+
+/** Takes the same lock together with other readers, and writes nothing. Undefined also without a lock file. */
+export function takeReaderLock(folder: string): KernelLock | 'busy' | undefined {
+  if (!existsSync(join(folder, LOCK_FILE))) return undefined;
+  return lockWith(folder, true, 'BEGIN; SELECT count(*) FROM sqlite_schema');
+}
+
+function lockWith(folder: string, readOnly: boolean, sql: string): KernelLock | 'busy' | undefined {
   const sqlite = process.getBuiltinModule('node:sqlite') as typeof Sqlite | undefined;
   if (sqlite === undefined) return undefined;
-  const database = new sqlite.DatabaseSync(join(folder, LOCK_FILE));
+  const database = new sqlite.DatabaseSync(join(folder, LOCK_FILE), { readOnly });
   try {
-    database.exec('PRAGMA busy_timeout = 0; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
+    database.exec(`PRAGMA busy_timeout = 0; ${sql}`);
   } catch (error) {
     database.close();
     if (isBusy(error)) return 'busy';

@@ -1,10 +1,11 @@
 // An old Deno lacks `statfs`, and a named import would fail before `requireSupportedDeno` can say why.
 import fs, { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors/internal';
+import { check, checkUnknownOptions, invalidConfig, record, TEXT } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';
+import { CONVERSION_ADVICE, hasSingleDatabase } from './migrations/single-database.js';
 import { storageError } from './node-error.js';
 import { nodeFiles, type NodeFilesOptions } from './node-files.js';
 import { nodeMachineFolders } from './node-machine-folders.js';
@@ -36,7 +37,7 @@ export interface OpenNodeStorageOptions {
  * a time.
  *
  * @throws StorageLocked with the folder and, if known, the pid of its owner; StorageCorrupt, IncompatibleVersion,
- * StorageFailed; InvalidConfig if Deno lacks a permission
+ * StorageFailed; InvalidConfig if Deno lacks a permission, or if the folder needs `flotilla convert`
  */
 export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<NodeStorage> {
   check('folder', record('options', options)['folder'], TEXT);
@@ -44,6 +45,10 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
   checkUnknownOptions(options, { call: 'openNodeStorage', names, refused: /^(readonly|encrypt.*)$/ });
   const folder = resolve(options.folder);
   await nodeFiles(folder).makeFolder('.');
+  if (await hasSingleDatabase(folder)) {
+    const reason = `${folder} holds a single SQLite database, which this release does not run. Nothing was changed`;
+    throw invalidConfig('folder', `${reason}. ${CONVERSION_ADVICE}`);
+  }
   const files = nodeFiles(folder, {
     durability: await durabilityOf(folder),
     blockingWrites: options.blockingWrites ?? false,

@@ -60,6 +60,12 @@ export async function lockedError(folder: string): Promise<FlotillaError<'Storag
   });
 }
 
+/** Whether the folder's owner is known to run. It sends no probe, which would write to the folder. */
+export async function hasLivingOwner(folder: string): Promise<boolean> {
+  const owner = parseOwner((await readIfThere(join(folder, OWNER_FILE))) ?? '');
+  return owner !== undefined && !(await isCopied(folder, owner)) && (await isAlive(owner)) === true;
+}
+
 async function nameOf(folder: string, owner: Owner | undefined): Promise<string> {
   // The file may be older than the current owner, since a full disk has no space for a new one.
   if (owner === undefined || (await isCopied(folder, owner))) return 'another process';

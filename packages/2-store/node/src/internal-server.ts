@@ -1,7 +1,6 @@
 // For `flotilla serve` and `replicate` only. These names may change in any release.
 export { backupSettingsOf } from './backups/backups-option.js';
 export { type BackupAccess, backupAccessFromEnvironment, backupPlaceOf } from './backups/backup-place.js';
-export type { GroupNode } from './embedded/group-node.js';
 export { replicateBytes } from './embedded/replicate-bytes.js';
 export {
   type MachinesOptions,

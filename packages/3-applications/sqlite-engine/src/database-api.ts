@@ -69,13 +69,6 @@ export interface SqlCursor<Row = Record<string, unknown>> extends IterableIterat
   readonly rowsRead: never;
 }
 
-/** The part of `SqlCursor` that the driver `drizzle-orm/durable-sqlite` reads. @deprecated Use `SqlCursor` */
-export interface DrizzleCursor {
-  toArray(): Record<string, unknown>[];
-  next(): IteratorResult<Record<string, unknown>>;
-  raw(): { toArray(): unknown[][] };
-}
-
 /**
  * The database, as a command or a query sees it. It can be used only until that function returns.
  *
@@ -145,7 +138,7 @@ export type SqlCalls<Functions extends object> = {
 };
 
 /** The migrations, commands and queries of a database. */
-export interface DatabaseCode<
+export interface SqliteDefinition<
   Commands extends SqlFunctions = SqlFunctions,
   Queries extends SqlFunctions = SqlFunctions,
 > {

@@ -1,18 +1,20 @@
-import { check, checkOptions, FUNCTION, invalidConfig, PATH, record, WHOLE } from '@flotilla/errors/internal';
-import type { DatabaseCode } from './database-api.js';
+import { check, FUNCTION, invalidConfig, record } from '@flotilla/errors/internal';
+import type { SqliteDefinition } from './database-api.js';
 import { type Migration, type PathParser, readMigrations } from './schema-changes/migration-files.js';
 
 /** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
-export async function migrationsOf(definition: DatabaseCode, parsePath?: PathParser): Promise<readonly Migration[]> {
+export async function migrationsOf(
+  definition: SqliteDefinition,
+  parsePath?: PathParser,
+): Promise<readonly Migration[]> {
   if (process.getBuiltinModule('node:sqlite') === undefined)
     throw invalidConfig('runtime', 'flotilla/sqlite needs node:sqlite, which this runtime lacks or has disabled');
-  checkOptions(definition, { startFrom: PATH, baseline: WHOLE });
   checkFunctions(definition);
   return await readMigrations(definition.migrations, parsePath);
 }
 
 /** @throws {FlotillaError} InvalidArgument */
-export function checkFunctions({ commands, queries = {} }: Omit<DatabaseCode, 'migrations'>): void {
+export function checkFunctions({ commands, queries = {} }: Omit<SqliteDefinition, 'migrations'>): void {
   for (const [option, functions] of Object.entries({ commands, queries })) {
     for (const [name, run] of Object.entries(record(option, functions))) check(`${option}.${name}`, run, FUNCTION);
   }

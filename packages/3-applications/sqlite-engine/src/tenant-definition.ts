@@ -1,7 +1,7 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import { checkDistinctNames, migrationsOf } from './database-code.js';
 import type { Migration, PathParser } from './schema-changes/migration-files.js';
-import type { DatabaseCode } from './database-api.js';
+import type { SqliteDefinition } from './database-api.js';
 import { migratedInMemory } from './running/empty-database.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { TenantMigrations } from './running/tenant-migrations.js';
@@ -17,7 +17,10 @@ export interface TenantDefinition {
  *
  * @throws {FlotillaError} InvalidArgument, InvalidConfig
  */
-export async function tenantDefinitionOf(definition: DatabaseCode, parsePath?: PathParser): Promise<TenantDefinition> {
+export async function tenantDefinitionOf(
+  definition: SqliteDefinition,
+  parsePath?: PathParser,
+): Promise<TenantDefinition> {
   const { commands, queries = {} } = definition;
   const migrations = await migrationsOf({ migrations: definition.migrations, commands, queries }, parsePath);
   checkTenantNames({ commands, queries });

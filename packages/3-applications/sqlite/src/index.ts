@@ -4,7 +4,7 @@
  * @module
  */
 export { sqliteInMemory } from './in-memory.js';
-export * from './replicate-sqlite.js';
+export { replicateSqlite } from './replicate-sqlite.js';
 export type * from './sqlite-api.js';
 export { defineDatabase } from './tenants/define-database.js';
 export type * from './tenants/tenants-api.js';

@@ -3,30 +3,26 @@ import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Database } from '../src/sqlite-api.js';
-import { openReplica, type Run } from './replicas.js';
+import { openTenant, type Run } from './open-tenant.js';
 
 const allRows: Run = (db) => db.prepare('SELECT * FROM t', { readBigInts: true }).all();
 const insert = (value: string) => (db: Database) => db.prepare('INSERT INTO t VALUES (?)').run(value);
 
-test('a replica stores what the command saw, whatever it took from chance, time and triggers', async () => {
+test('a tenant stores what the command saw, whatever it took from chance, time and triggers', async () => {
   const schema = `CREATE TABLE t (a, b DEFAULT (hex(randomblob(8))), c DEFAULT (datetime('subsec'))); -- a comment;
     CREATE VIRTUAL TABLE words USING fts5(word);
     CREATE TRIGGER more AFTER INSERT ON t BEGIN INSERT INTO words VALUES (new.b); UPDATE t SET b = b || random(); END;`;
-  const one = await openReplica(schema);
-  const { data, result } = one.propose((db) => {
+  const { command, query } = await openTenant(schema);
+  const seen = command((db) => {
     db.exec("INSERT INTO t (a) VALUES (last_insert_rowid()), (julianday()), (CURRENT_TIMESTAMP), (strftime('%f'))");
     db.prepare('INSERT INTO t (a) VALUES (:a), (julianday(?)) RETURNING b').get({ a: Math.random() }, 'NOW');
     return allRows(db);
   });
-  expect(one.rows()).toEqual([]);
-  for (const replica of [await openReplica(schema), one]) {
-    replica.apply(data);
-    expect(result).toEqual({ status: 'fulfilled', value: replica.query(allRows) });
-  }
+  expect(query(allRows)).toEqual(seen);
 });
 
 test('every value reaches the table unchanged', async () => {
-  const { command, query } = await openReplica('CREATE TABLE t (a); INSERT INTO t VALUES (0)');
+  const { command, query } = await openTenant('CREATE TABLE t (a); INSERT INTO t VALUES (0)');
   const numbers = fc.double({ noNaN: true });
   const integers = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
   const values = fc.oneof(
@@ -45,31 +41,21 @@ test('every value reaches the table unchanged', async () => {
 });
 
 test('a command that throws changes nothing, and one that catches an error of SQL keeps the rest', async () => {
-  const { command, rows } = await openReplica('CREATE TABLE t (a UNIQUE)');
+  const { command, rows } = await openTenant('CREATE TABLE t (a UNIQUE)');
   expect(() => command((db) => ['a', 'a'].map((each) => insert(each)(db)))).toThrow('UNIQUE');
   command((db) => expect(() => db.exec("INSERT OR FAIL INTO t VALUES ('b'), ('b')")).toThrow('UNIQUE'));
   expect(rows()).toEqual([{ a: 'b' }]);
 });
 
-test('what cannot be replicated is refused, and changes nothing', async () => {
-  const { command, query, rows } = await openReplica('CREATE TABLE t (a); CREATE INDEX by_day ON t (date(a))');
+test("what would leave the command or change Flotilla's own tables is refused, and changes nothing", async () => {
+  const { command, query, rows } = await openTenant('CREATE TABLE t (a); CREATE INDEX by_day ON t (date(a))');
   const refused = [
     '/* first */ commit',
     'PRAGMA foreign_keys = OFF',
-    'INSERT OR /**/ ROLLBACK INTO t VALUES (1)',
     'BEGIN',
     'VACUUM',
     'PRAGMA optimize',
     'EXPLAIN PRAGMA foreign_keys = OFF',
-    'RELEASE flotilla_trial',
-    'CREATE VIEW v AS SELECT total_changes(); INSERT INTO t SELECT * FROM v',
-    'CREATE VIEW v AS SELECT * FROM pragma_page_count; INSERT INTO t SELECT * FROM v',
-    'CREATE TABLE u AS SELECT * FROM dbstat',
-    "CREATE INDEX by_age ON t (julianday('now') - a); INSERT INTO t VALUES (1)",
-    'CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO sqlite_sequence VALUES (1, 9223372036854775807)',
-    'CREATE TABLE "temp".u (a)',
-    'DROP TRIGGER "flotilla_digest insert t"',
-    'INSERT INTO flotilla_spooling VALUES (1)',
     'DROP TABLE main.FLOTILLA_MIGRATIONS',
     'DELETE FROM flotilla_migrations',
     'INSERT INTO flotilla_migrations VALUES (?, ?)',
@@ -77,43 +63,31 @@ test('what cannot be replicated is refused, and changes nothing', async () => {
     'CREATE UNIQUE INDEX once ON flotilla_migrations (sql)',
     'CREATE TEMP VIEW flotilla_migrations AS SELECT 1; DROP VIEW flotilla_migrations',
     'CREATE TRIGGER wipe AFTER INSERT ON t BEGIN DELETE FROM flotilla_migrations; END',
-    'WITH x AS (SELECT 1) DELETE FROM [flotilla_state]',
-    "INSERT INTO t VALUES (datetime(0, 'localtime'))",
-    "INSERT INTO t VALUES ('now')",
-    'INSERT INTO t (rowid) VALUES (9223372036854775807)',
-    'INSERT INTO t VALUES (1); UPDATE t SET rowid = 9223372036854775807',
-    "CREATE TABLE 'temp'.u (a)",
     'INSERT INTO t VALUES (1)\0',
   ];
   for (const sql of refused) expect(() => command((db) => db.exec(sql)), sql).toThrow('InvalidArgument');
-  const withRowid =
-    (rowid: bigint): Run =>
-    (db) =>
-      db.prepare('REPLACE INTO t (rowid) VALUES (?)').run(rowid);
-  expect(() => command((db) => [1n, 2n ** 63n - 1n].map((rowid) => withRowid(rowid)(db)))).toThrow('largest rowid');
   expect(() => command(async (db) => insert('a')(db))).toThrow('must be synchronous');
   expect(() => insert('a')(command((db) => db) as Database)).toThrow('only until');
-  expect(() => command(insert('a'.repeat(3_000_000)))).toThrow('LimitExceeded');
   expect(() => query(insert('a'))).toThrow('only a command');
   expect(rows()).toEqual([]);
   command((db) => db.exec("INSERT INTO t VALUES ('or rollback; total_changes()')"));
   command((db) => db.exec('CREATE TABLE u AS SELECT sql FROM flotilla_migrations; INSERT INTO t SELECT sql FROM u'));
 });
 
-test('ambiguous names of parameters are refused each time, since a replica would refuse them', async () => {
-  const { command } = await openReplica('CREATE TABLE t (a, b)');
+test('ambiguous names of parameters are refused each time', async () => {
+  const { command } = await openTenant('CREATE TABLE t (a, b)');
   const run: Run = (db) => db.prepare('INSERT INTO t VALUES (:a, $a)').run({ a: 1 });
   for (let time = 0; time < 2; time++) expect(() => command(run)).toThrow('conflicting names');
 });
 
 test('one command creates and fills a full-text index', async () => {
-  const { command, query } = await openReplica('CREATE TABLE t (a)');
+  const { command, query } = await openTenant('CREATE TABLE t (a)');
   command((db) => db.exec("CREATE VIRTUAL TABLE words USING fts5(a); INSERT INTO words VALUES ('a')"));
   expect(query((db) => db.prepare("SELECT * FROM words('a')").all())).toEqual([{ a: 'a' }]);
 });
 
-test('a full-text index that lacks a row of its content fails the command, and not the replica', async () => {
-  const { command, rows } = await openReplica(
+test('a full-text index that lacks a row of its content fails the command, and not the tenant', async () => {
+  const { command, rows } = await openTenant(
     'CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts5(a, content = t)',
   );
   expect(() => command((db) => db.exec("INSERT INTO t VALUES ('a'); DELETE FROM words"))).toThrow('malformed');
@@ -122,7 +96,7 @@ test('a full-text index that lacks a row of its content fails the command, and n
 });
 
 test('a command that returns anything with a method then changes nothing', async () => {
-  const { command, rows } = await openReplica('CREATE TABLE t (a)');
+  const { command, rows } = await openTenant('CREATE TABLE t (a)');
   // oxlint-disable-next-line unicorn/no-thenable -- Such values are the subject.
   const name: string = 'then';
   const method = { value: () => undefined };
@@ -140,13 +114,13 @@ test('a command that returns anything with a method then changes nothing', async
 });
 
 test('a boolean is stored as an integer, on every runtime', async () => {
-  const { command, rows } = await openReplica('CREATE TABLE t (a, b)');
+  const { command, rows } = await openTenant('CREATE TABLE t (a, b)');
   command((db) => db.prepare('INSERT INTO t VALUES (:a, typeof(?))').run({ a: false }, true));
   expect(rows()).toEqual([{ a: 0, b: 'integer' }]);
 });
 
 test('an iterator survives a change of the schema, and ends with its function', async () => {
-  const { command, query } = await openReplica('CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)');
+  const { command, query } = await openTenant('CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)');
   command((db) => {
     for (const { a } of db.prepare<{ a: number }>('SELECT a FROM t').iterate())
       db.exec(`CREATE TABLE u${a} (a); DROP TABLE u${a}`);
@@ -161,7 +135,7 @@ test('an iterator survives a change of the schema, and ends with its function', 
 });
 
 test('a deferred foreign key is checked at the end of each command', async () => {
-  const { exec, rows, machine } = await openReplica(`CREATE TABLE p (id PRIMARY KEY);
+  const { exec, rows } = await openTenant(`CREATE TABLE p (id PRIMARY KEY);
     CREATE TABLE t (a REFERENCES p DEFERRABLE INITIALLY DEFERRED); CREATE TABLE u (a REFERENCES p)`);
   const defer = 'PRAGMA defer_foreign_keys = ON';
   exec('INSERT INTO t VALUES (1); INSERT INTO p VALUES (1)');
@@ -173,12 +147,11 @@ test('a deferred foreign key is checked at the end of each command', async () =>
     'INSERT INTO u VALUES (3); INSERT INTO p VALUES (3)',
   ])
     expect(() => exec(sql), sql).toThrow('FOREIGN KEY');
-  await machine.checkpoint(Uint8Array.of(1));
   expect(rows()).toEqual([{ a: 1 }]);
 });
 
 test('the present time is refused exactly where an index, a generated column or a CHECK would use it', async () => {
-  const { exec, rows } = await openReplica(`CREATE TABLE t (a, b AS (a ->> 'at'), at DEFAULT (strftime('%s', 'now')));
+  const { exec, rows } = await openTenant(`CREATE TABLE t (a, b AS (a ->> 'at'), at DEFAULT (strftime('%s', 'now')));
     CREATE INDEX by_year ON t (strftime('%Y', b)); CREATE TABLE u (a CHECK (date(a) > 0), at DEFAULT (date('now')))`);
   exec(`INSERT INTO t (a) VALUES ('{"at": "2020-01-01", "note": "now"}'); INSERT INTO u (a) VALUES ('2020-01-01')`);
   for (const sql of [`INSERT INTO t (a) VALUES ('{"at": "now"}')`, "INSERT INTO u (a) VALUES ('NOW')"])
@@ -186,44 +159,12 @@ test('the present time is refused exactly where an index, a generated column or 
   expect(rows('SELECT b FROM t WHERE at > 0')).toEqual([{ b: '2020-01-01' }]);
 });
 
-test("a read uses SQLite's own functions of time, and still sees what is not committed", async () => {
-  const { command, exec, rows, machine } = await openReplica(
-    'CREATE TABLE t (a); CREATE VIEW days AS SELECT date(a) AS day FROM t',
-  );
-  const days = 'SELECT day FROM days';
-  exec("INSERT INTO t VALUES ('2020-01-01 10:00')");
-  expect(rows(days)).toEqual([{ day: '2020-01-01' }]);
-  expect(command((db) => (db.exec('ALTER TABLE t ADD b'), db.prepare(days).all()))).toHaveLength(1);
-  expect(
-    command((db) => (db.exec('INSERT INTO t VALUES (0, 0)'), db.prepare('SELECT date(0), changes() AS n').get())),
-  ).toMatchObject({ n: 1 });
-  let calls = 0;
-  machine.file.replica.database.connection.native.function('date', { deterministic: true }, (_time) => ++calls);
-  expect([...command((db) => [...db.prepare(days).iterate()]), calls]).toEqual([
-    { day: '2020-01-01' },
-    { day: '-4713-11-24' },
-    0,
-  ]);
-});
-
-test('random values and repeated statements take no room in the log', async () => {
-  const { propose, apply, rows } = await openReplica('CREATE TABLE t (a)');
-  const { data } = propose((db) => {
-    for (let row = 0; row < 100; row++) db.prepare('INSERT INTO t VALUES (randomblob(500))').run();
-  });
-  apply(data);
-  expect(data.length).toBeLessThan(1_500);
-  expect(rows('SELECT count(DISTINCT a) AS n FROM t')).toEqual([{ n: 100 }]);
-});
-
 test.for([
   ['a new statement', ''],
-  ['an EXPLAIN', 'EXPLAIN DELETE FROM t'],
-  ['a write that is refused', 'INSERT INTO t VALUES (total_changes())'],
+  ['a write that is refused', 'DELETE FROM flotilla_migrations'],
   ['a write with wrong parameters', 'INSERT INTO t VALUES (:a || $a)'],
-  ['a read that makes a full-text index write', 'SELECT optimize(words) FROM words LIMIT 1'],
 ] as const)('%s leaves no trace in the counters that a write sees', async ([, between]) => {
-  const { exec, command, rows } = await openReplica('CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts4(word)');
+  const { exec, command, rows } = await openTenant('CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts4(word)');
   for (const word of ['one', 'two']) exec(`INSERT INTO words VALUES ('${word}')`);
   command((db) => {
     db.exec('INSERT INTO t (rowid) VALUES (5), (6), (7)');
@@ -239,35 +180,9 @@ test.for([
   expect(rows('SELECT a FROM t WHERE a NOT NULL')).toEqual([{ a: '3 7' }, { a: 0 }]);
 });
 
-test('a write sees the same count, whether or not a read has made a full-text index write its pending rows', async () => {
-  const { command, rows } = await openReplica(
-    'CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts5(word); CREATE VIRTUAL TABLE terms USING fts5vocab(words, row)',
-  );
-  command((db) =>
-    db.exec(
-      "INSERT INTO words VALUES ('a'), ('b'), ('c'); SELECT * FROM terms; INSERT INTO t SELECT changes() RETURNING a",
-    ),
-  );
-  expect(rows()).toEqual([{ a: 3 }]);
-});
-
-const replaceAll: Run = (db) => {
-  db.exec('DELETE FROM t');
-  for (let count = 0; count < 30; count++) insert('new'.repeat(30_000))(db);
-};
 const nestForEver: Run = (db) => db.transactionSync(() => [insert('new')(db), nestForEver(db)]);
 
 test.for<[string, Run]>([
-  ['is too large', (db) => db.transactionSync(() => replaceAll(db))],
-  [
-    'is too large, in a savepoint',
-    (db) => {
-      db.exec('SAVEPOINT s');
-      expect(() => replaceAll(db)).toThrow('LimitExceeded');
-      db.exec('ROLLBACK TO s');
-    },
-  ],
-  ['overflows the stack', nestForEver],
   ['is asynchronous', (db) => db.transactionSync(async () => void (await insert('new')(db), insert('more')(db)))],
   [
     'has rejected with a promise of another context',
@@ -282,18 +197,27 @@ test.for<[string, Run]>([
     },
   ],
   ['has rejected', (db) => db.transactionSync(async () => db.exec('DELETE FROM t; ?'))],
+])('nothing is stored of a nested transaction that %s, although the command catches its error', async ([, run]) => {
+  const { command, rows } = await openTenant("CREATE TABLE t (a); INSERT INTO t VALUES ('old')");
+  command((db) => expect(() => run(db)).toThrow(Error));
+  expect(rows()).toEqual([{ a: 'old' }]);
+});
+
+test.for<[string, Run]>([
+  ['overflows the stack', nestForEver],
   [
     'has released its own savepoint',
     (db) => db.transactionSync(() => db.exec('DELETE FROM t; RELEASE flotilla_nested; ?')),
   ],
-])('nothing is stored of a nested transaction that %s, although the command catches its error', async ([, run]) => {
-  const { propose, apply, rows } = await openReplica("CREATE TABLE t (a); INSERT INTO t VALUES ('old')");
-  apply(propose((db) => expect(() => run(db)).toThrow(Error)).data);
-  expect(rows()).toEqual([{ a: 'old' }]);
+])('nothing is stored of a nested transaction that %s, whether or not it can be undone alone', async ([, run]) => {
+  const { command, rows } = await openTenant("CREATE TABLE t (a); INSERT INTO t VALUES ('old')");
+  let hasThrown = false;
+  await Promise.allSettled([Promise.try(command, (db) => (expect(() => run(db)).toThrow(Error), (hasThrown = true)))]);
+  expect([hasThrown, rows()]).toEqual([true, [{ a: 'old' }]]);
 });
 
 test('a nested transaction may return a promise that is fulfilled, or a query that has not run', async () => {
-  const { command, rows } = await openReplica('CREATE TABLE t (a)');
+  const { command, rows } = await openTenant('CREATE TABLE t (a)');
   // oxlint-disable-next-line unicorn/no-thenable -- A query of Drizzle is one.
   const query = { then: () => undefined };
   command((db) => {
@@ -304,7 +228,7 @@ test('a nested transaction may return a promise that is fulfilled, or a query th
 });
 
 test('an R-tree is updated while its rows are read', async () => {
-  const { command, rows } = await openReplica(
+  const { command, rows } = await openTenant(
     'CREATE VIRTUAL TABLE t USING rtree(id, x0, x1); INSERT INTO t VALUES (1, 0, 1), (2, 0, 1)',
   );
   command((db) => {

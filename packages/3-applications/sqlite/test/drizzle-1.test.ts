@@ -16,7 +16,7 @@ const relations = defineRelations({ teams, players }, (r) => ({
 const orm = (db: Database) => drizzle(db, { relations });
 
 test('Drizzle 1.0 writes in transactions, and reads rows, values and relations', async () => {
-  const { commands, queries, stop } = await sqliteInMemory({
+  const { of, stop } = await sqliteInMemory({
     migrations: new URL('testdata/drizzle', import.meta.url),
     commands: {
       found: (db, name: string) =>
@@ -40,8 +40,8 @@ test('Drizzle 1.0 writes in transactions, and reads rows, values and relations',
   });
   onTestFinished(stop);
   const team = { id: 1, name: 'Reds' };
-  expect(await commands.found('Reds')).toEqual(team);
-  expect(await queries.all()).toEqual([
+  expect(await of().found('Reds')).toEqual(team);
+  expect(await of().all()).toEqual([
     [team],
     undefined,
     { n: 1 },

@@ -53,20 +53,20 @@ async function league() {
     },
   });
   onTestFinished(database.stop);
-  return database;
+  return database.of();
 }
 
 test('Drizzle runs joins, relational queries and nested transactions, with its types', async () => {
-  const { commands, queries } = await league();
-  expect(await commands.found('Reds')).toEqual({ id: 1, name: 'Reds' });
-  expect(await queries.joined()).toEqual([{ team: 1, player: 70 }]);
-  expect(await queries.nested()).toEqual({ id: 1, name: 'Reds', players: [{ id: 70, team: 1, name: 'Ada' }] });
-  expectTypeOf(queries.joined).toEqualTypeOf<() => Promise<{ team: number; player: number | null }[]>>();
+  const tenant = await league();
+  expect(await tenant.found('Reds')).toEqual({ id: 1, name: 'Reds' });
+  expect(await tenant.joined()).toEqual([{ team: 1, player: 70 }]);
+  expect(await tenant.nested()).toEqual({ id: 1, name: 'Reds', players: [{ id: 70, team: 1, name: 'Ada' }] });
+  expectTypeOf(tenant.joined).toEqualTypeOf<() => Promise<{ team: number; player: number | null }[]>>();
 });
 
 test('a command that returns a query of Drizzle which has not run is refused, and changes nothing', async () => {
-  const { commands, queries } = await league();
-  await commands.found('Reds');
-  await expect(commands.unfinished()).rejects.toMatchObject({ code: 'InvalidArgument', outcome: 'definite' });
-  expect(await queries.raw()).toEqual({ n: 1 });
+  const tenant = await league();
+  await tenant.found('Reds');
+  await expect(tenant.unfinished()).rejects.toMatchObject({ code: 'InvalidArgument', outcome: 'definite' });
+  expect(await tenant.raw()).toEqual({ n: 1 });
 });

@@ -3,10 +3,12 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
-import { readMigrations } from '@flotilla/sqlite-engine/internal';
 import { expect, onTestFinished, test } from 'vitest';
-import { Migrator } from '../src/deprecated-single-database/migrations/migrator.js';
-import { openReplica } from './replicas.js';
+import { openNative } from '../../sqlite-engine/src/connection/node-sqlite.js';
+import { TenantConnection } from '../../sqlite-engine/src/connection/tenant-connection.js';
+import { TenantMigrations } from '../../sqlite-engine/src/running/tenant-migrations.js';
+import { type Migration, migrationOf, readMigrations } from '../../sqlite-engine/src/schema-changes/migration-files.js';
+import { sqliteInMemory } from '../src/index.js';
 
 const DRIZZLE = new URL('testdata/drizzle', import.meta.url);
 const FAMILY = `CREATE TABLE p (id PRIMARY KEY); INSERT INTO p VALUES ('a');
@@ -28,19 +30,39 @@ async function scriptsIn(folder: string): Promise<string[]> {
   return (await readMigrations(folder)).filter(({ role }) => role === 'migration').map(({ sql }) => sql);
 }
 
-const migratorOf = async (files: Readonly<Record<string, string>>): Promise<Migrator> =>
-  new Migrator(await readMigrations(await folderWith(files)), 0);
+const migrationsIn = async (files: Readonly<Record<string, string>>): Promise<readonly Migration[]> =>
+  await readMigrations(await folderWith(files));
 
-async function databaseWith(sql: string): Promise<string> {
-  const path = join(await folderWith({}), 'first.sqlite');
-  const database = new DatabaseSync(path);
-  database.exec(sql);
-  database.close();
-  return path;
+/** The file of a tenant, which this script has filled before Flotilla got it. */
+async function tenantFile(script = '') {
+  const path = join(await folderWith({}), 'tenant.sqlite');
+  using plain = new DatabaseSync(path);
+  plain.exec(script);
+  const open = () => new TenantConnection('the tenant', openNative(path));
+  let connection = open();
+  onTestFinished(() => connection.close());
+  const rows = (sql = 'SELECT * FROM t') => connection.native.prepare(sql).all();
+  /** Returns how many have run. */
+  const migrate = (given: readonly (Migration | string)[], baseline = 0): number => {
+    const migrations = new TenantMigrations(
+      given.map((each, at) => (typeof each === 'string' ? migrationOf(`migrations[${at}]`, each) : each)),
+    );
+    try {
+      migrations.adopt(connection, baseline, {});
+      const before = rows('SELECT * FROM flotilla_migrations').length;
+      migrations.run(connection, 'the tenant');
+      return rows('SELECT * FROM flotilla_migrations').length - before;
+    } catch (error) {
+      connection.close();
+      connection = open();
+      throw error;
+    }
+  };
+  return { migrate, rows, exec: (sql: string) => connection.native.exec(sql) };
 }
 
 test('a table is rebuilt with foreign keys off, and never at the cost of the rows that refer to it', async () => {
-  const { migrate, exec, rows } = await openReplica();
+  const { migrate, exec, rows } = await tenantFile();
   const asPrisma = (where: string): string =>
     `PRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF; ${rebuild(where)} PRAGMA foreign_key_check("p");
      PRAGMA foreign_keys=ON; PRAGMA defer_foreign_keys=OFF;`;
@@ -53,22 +75,21 @@ test('a table is rebuilt with foreign keys off, and never at the cost of the row
 });
 
 test('a migration without that pragma has foreign keys on, and one that defers them is checked at its end', async () => {
-  const { migrate, rows } = await openReplica();
+  const { migrate, rows } = await tenantFile();
   const deferred = "PRAGMA defer_foreign_keys = ON; INSERT INTO t VALUES ('b'); PRAGMA defer_foreign_keys = OFF";
   expect(() => migrate([FAMILY, deferred])).toThrow('FOREIGN KEY');
   migrate([FAMILY, 'DELETE FROM p']);
   expect(rows()).toEqual([]);
 });
 
-test('orphans that the first file had do not keep a table from being rebuilt', async () => {
-  const startFrom = await databaseWith(`PRAGMA foreign_keys = OFF; ${FAMILY}; INSERT INTO t VALUES ('orphan')`);
-  const { migrate, rows } = await openReplica(undefined, { startFrom });
+test('orphans that an imported file had do not keep a table from being rebuilt', async () => {
+  const { migrate, rows } = await tenantFile(`PRAGMA foreign_keys = OFF; ${FAMILY}; INSERT INTO t VALUES ('orphan')`);
   migrate([`PRAGMA foreign_keys = OFF; ${rebuild('TRUE')}`]);
   expect(rows()).toHaveLength(2);
 });
 
 test('temporary objects and settings end with their migration', async () => {
-  const { migrate, exec, rows } = await openReplica();
+  const { migrate, exec, rows } = await tenantFile();
   migrate([
     `PRAGMA journal_mode = WAL; BEGIN; CREATE TABLE t (a CHECK (a > 0)); CREATE TEMP TABLE old AS SELECT -1 AS a;
      PRAGMA ignore_check_constraints = 1; INSERT INTO t SELECT a FROM old; COMMIT; VACUUM;
@@ -81,19 +102,13 @@ test('temporary objects and settings end with their migration', async () => {
 });
 
 test('the output of .dump runs as it is, with its full-text index, sequences and statistics', async () => {
-  const [one, other] = [await openReplica(), await openReplica()];
-  for (const data of one.migrate([readFileSync(new URL('testdata/dump.sql', import.meta.url), 'utf8')]))
-    other.apply(data);
-  await other.machine.checkpoint(Uint8Array.of(1));
-  await other.reopen();
-  const { data } = one.propose((db) => db.exec("INSERT INTO albums (artist, title) VALUES ('Ada', 'Late again')"));
-  for (const { apply, rows } of [one, other]) {
-    apply(data);
-    expect(rows('SELECT id FROM albums ORDER BY id')).toEqual([{ id: 7 }, { id: 10 }]);
-    expect(rows("SELECT * FROM titles('late')")).toEqual([{ title: "Tides; it's\nlate" }, { title: 'Late again' }]);
-    expect(rows('SELECT id FROM places WHERE x0 > 1')).toEqual([{ id: 1 }]);
-    expect(rows('PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
-  }
+  const { migrate, exec, rows } = await tenantFile();
+  migrate([readFileSync(new URL('testdata/dump.sql', import.meta.url), 'utf8')]);
+  exec("INSERT INTO albums (artist, title) VALUES ('Ada', 'Late again')");
+  expect(rows('SELECT id FROM albums ORDER BY id')).toEqual([{ id: 7 }, { id: 10 }]);
+  expect(rows("SELECT * FROM titles('late')")).toEqual([{ title: "Tides; it's\nlate" }, { title: 'Late again' }]);
+  expect(rows('SELECT id FROM places WHERE x0 > 1')).toEqual([{ id: 1 }]);
+  expect(rows('PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
 });
 
 test('a folder is read in the order of its numbers, however its files were saved', async () => {
@@ -120,17 +135,19 @@ test.for([
      INSERT INTO _prisma_migrations VALUES ('0000_teams', 1, NULL), ('0001_goals', NULL, 1)`,
   ],
   ['the option baseline', 1, ''],
-] as const)('a migration that the first file has does not run again, as told by %s', async ([, baseline, history]) => {
-  const migrations = await readMigrations(DRIZZLE);
-  const { sql, generatedAtMs } = migrations[0]!;
-  const hash = createHash('sha256').update(sql).digest('hex');
-  const startFrom =
-    await databaseWith(`${sql}; ${history.replace('{when}', `${generatedAtMs}`).replace('{hash}', hash)};
+] as const)(
+  'a migration that an imported file has does not run again, as told by %s',
+  async ([, baseline, history]) => {
+    const migrations = await readMigrations(DRIZZLE);
+    const { sql, generatedAtMs } = migrations[0]!;
+    const hash = createHash('sha256').update(sql).digest('hex');
+    const { migrate, rows } =
+      await tenantFile(`${sql}; ${history.replace('{when}', `${generatedAtMs}`).replace('{hash}', hash)};
     INSERT INTO teams (name) VALUES ('Reds'); INSERT INTO players (team, name) VALUES (1, 'Ada')`);
-  const { migrate, rows } = await openReplica(undefined, { startFrom });
-  migrate(new Migrator(migrations, baseline));
-  expect(rows('SELECT initial FROM players')).toEqual([{ initial: 'A' }]);
-});
+    migrate(migrations, baseline);
+    expect(rows('SELECT initial FROM players')).toEqual([{ initial: 'A' }]);
+  },
+);
 
 const UP = "CREATE TABLE t (a); INSERT INTO t VALUES ('kept')";
 const DOWN = 'DROP TABLE t;';
@@ -157,7 +174,7 @@ test.for([
     `-- Rollback: drop t\nCREATE TABLE t (\n-- down\na); -- down\nSELECT '\n-- Down\n'; /*\n-- Down\n*/ INSERT INTO t VALUES ('kept')`,
   ],
 ] as const)('only the up part of a script runs: %s', async ([, script]) => {
-  const { migrate, rows } = await openReplica();
+  const { migrate, rows } = await tenantFile();
   migrate([script]);
   expect(rows()).toEqual([{ a: 'kept' }]);
 });
@@ -214,49 +231,42 @@ test.for([
   { '2_b.sql': `SELECT 1;\n-- To roll back this migration, run the following statements\n${DOWN}` },
   { '2_b.sql': '-- up\nALTER TABLE t ADD upvotes;\n-- down\nALTER TABLE t ADD downvotes;' },
 ])('a folder that may have an unmarked down part is refused before anything runs: %j', async (files) => {
-  const { migrate, rows } = await openReplica();
-  const migrator = await migratorOf({ '1_a.sql': UP, ...files });
-  expect(() => migrate(migrator)).toThrow('InvalidConfig');
-  expect(rows('SELECT * FROM flotilla_migrations')).toEqual([]);
+  const migrations = await folderWith({ '1_a.sql': UP, ...files });
+  await expect(sqliteInMemory({ migrations, commands: {} })).rejects.toMatchObject({ code: 'InvalidConfig' });
 });
 
 test.for([
   ...DOUBTFUL,
   { '2_b.sql': `-- migrate:up\nDELETE FROM t;\n-- migrate:down\n${DOWN}` },
   { '2.do.sql': 'DELETE FROM t', '2.undo.sql': DOWN, '3.do.sql': DOWN, '3.undo.sql': UP },
-])('a group that has run down parts with release 0.7 runs only what is added later: %j', async (more) => {
+])('a converted file on which release 0.7 has run down parts runs only what is added later: %j', async (more) => {
   const files = { '1_a.sql': UP, ...more };
-  const { migrate, edit, rows } = await openReplica();
+  const { migrate, exec, rows } = await tenantFile(
+    'CREATE TABLE flotilla_migrations (number INTEGER PRIMARY KEY, sql TEXT NOT NULL)',
+  );
   for (const [at, text] of Object.values(files).entries())
-    edit(`INSERT INTO flotilla_migrations VALUES (${at}, '${text.replaceAll("'", "''")}')`);
-  expect(migrate(await migratorOf(files))).toEqual([]);
+    exec(`INSERT INTO flotilla_migrations VALUES (${at}, '${text.replaceAll("'", "''")}')`);
+  expect(migrate(await migrationsIn(files))).toBe(0);
   const later = {
     ...files,
     'z8.do.sql': `SELECT 8; ${UP}`,
     'z8.undo.sql': DOWN,
     'z9.do.sql': 'INSERT INTO t VALUES (2)',
   };
-  expect([migrate(await migratorOf(later)).length, migrate(await migratorOf(later)).length]).toEqual([2, 0]);
+  expect([migrate(await migrationsIn(later)), migrate(await migrationsIn(later))]).toEqual([2, 0]);
   expect(rows()).toEqual([{ a: 'kept' }, { a: 2 }]);
 });
 
-test('a script whose down part is empty is noted whole, as release 0.7 expects it', async () => {
-  const { migrate, rows } = await openReplica();
-  const sql = `-- migrate:up\n${UP};\n-- migrate:down\n-- There is no way back.\n`;
-  migrate([sql]);
-  expect(rows('SELECT sql FROM flotilla_migrations')).toEqual([{ sql }]);
-});
-
 test('comments and the down part may be edited after a migration has run, and its statements may not', async () => {
-  const { migrate } = await openReplica();
+  const { migrate } = await tenantFile();
   migrate([`${UP};\n-- Down\n${DOWN}`]);
-  expect(migrate([`-- migrate:up\n${UP};\n-- migrate:down\nDELETE FROM t`])).toEqual([]);
+  expect(migrate([`-- migrate:up\n${UP};\n-- migrate:down\nDELETE FROM t`])).toBe(0);
   expect(() => migrate([`${UP}, ('more');\n-- Down\n${DOWN}`])).toThrow('InvalidConfig');
 });
 
 test("a migration cannot reach Flotilla's tables through the schema", async () => {
-  const { migrate } = await openReplica();
-  const script = "PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name LIKE 'flotilla_s%'";
+  const { migrate } = await tenantFile();
+  const script = "PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name LIKE 'flotilla_m%'";
   expect(() => migrate([script])).toThrow('InvalidConfig');
-  expect(migrate([UP])).toHaveLength(1);
+  expect(migrate([UP])).toBe(1);
 });

@@ -2,10 +2,10 @@
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import type { Database } from '../src/index.js';
-import { openReplica } from './replicas.js';
+import { openTenant } from './open-tenant.js';
 
 test('statements behave as those of node:sqlite', async () => {
-  const { command } = await openReplica();
+  const { command } = await openTenant();
   const script = (db: Database) => {
     const results: unknown[] = [];
     const attempt = (call: () => unknown): void => {

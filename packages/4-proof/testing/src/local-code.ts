@@ -9,7 +9,7 @@ import {
 } from '@flotilla/machine/internal';
 import { holdTimeFor, type Runtime } from '@flotilla/runtime/internal';
 import {
-  type DatabaseCode,
+  type SqliteDefinition,
   type LoadedDatabase,
   loadEngine,
   type TemporaryEngine,
@@ -51,7 +51,7 @@ export async function loadCode(options: CodeOptions, runtime: Runtime, engine?: 
     for (const [name, each] of defined)
       databases.set(
         name,
-        await loaded.loadDatabase(each as object as DatabaseCode, sourceOfDatabase(each)?.tenantBytesMax),
+        await loaded.loadDatabase(each as object as SqliteDefinition, sourceOfDatabase(each)?.tenantBytesMax),
       );
     return { machines, databases, engine: loaded };
   });

@@ -5,7 +5,6 @@ import type { Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire/internal';
 import type { GroupSpec } from '../host/group-set/group-set.js';
 import type { HostedGroups } from '../host/group-set/hosted-groups.js';
-import type { HealingGuide } from '../host/healing/healing-guide.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
 import type { PeerRequests, SendRequest } from '../host/peers/peer-requests.js';
 import type { RaftLoop } from '../host/raft-loop/raft-loop.js';
@@ -42,8 +41,6 @@ export interface NodeSetup {
   /** Without it, unknown nodes are refused. */
   readonly changing?: ChangingMembers;
   readonly guard?: PeerGuard;
-  /** Without it, a stopped replica may be rebuilt from any peer. */
-  readonly guide?: HealingGuide | undefined;
 }
 
 /** Follows the members of a group while they change. */

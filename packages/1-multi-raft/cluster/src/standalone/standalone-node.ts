@@ -176,7 +176,6 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       snapshotting,
       rebuildPeers: {
         requests,
-        guide: setup.guide,
         holdersOf: (group) =>
           [...members.keys()].filter((id) => links.isConnected(id) && guard?.mayHear(id, group) !== false),
       },

@@ -1,10 +1,7 @@
 import {
   type CallOptions,
   damageEvent,
-  type HealingGuide,
-  type NodeSetup,
   ONLY_GROUP,
-  type PeerRequests,
   RaftNode,
   type RaftNodeOptions,
   type Readiness,
@@ -13,7 +10,7 @@ import {
   type WaitOptions,
 } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
-import { delay, type Runtime } from '@flotilla/runtime';
+import { delay } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
 import { closeInOrder } from '../close-in-order.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
@@ -33,9 +30,6 @@ interface GroupNodeParts {
   readonly failure: () => FlotillaError | undefined;
   /** The replica had stopped, and runs again. */
   readonly reopened: () => void;
-  /** Tells the program of a failure. */
-  readonly report: (error: FlotillaError) => void;
-  readonly guide: HealingGuide | undefined;
   /** Closes all that is around the node. */
   readonly close: () => Promise<void>;
 }
@@ -97,68 +91,6 @@ export class GroupNode extends RaftNode implements GroupServer {
 
   #run<T>(call: () => Promise<T>): Promise<T> {
     return this.#parts.lifecycle.calls.run(() => inOwnContext(call));
-  }
-
-  /** Runs work of an adapter that consists of several calls. A stop refuses it, or waits for all of it. */
-  asOneCall<T>(work: () => Promise<T>): Promise<T> {
-    return this.#parts.lifecycle.calls.run(() => this.admitCallsOf(work));
-  }
-
-  /** Runs work of an adapter that calls of the program wait for. Its own calls pass also during a stop. */
-  admitCallsOf<T>(work: () => T): T {
-    return this.#parts.lifecycle.calls.admitCallsOf(work);
-  }
-
-  /** Resolves when a checkpoint has all that is applied now. */
-  async checkpoint(): Promise<void> {
-    const { appliedIndex } = this.status();
-    // The first call may only join a checkpoint that began earlier.
-    for (let index = -1; index < appliedIndex;) ({ index } = await this.runningParts().loop.snapshotNow(ONLY_GROUP));
-  }
-
-  /** Starts a checkpoint, unless one is under way. It may be called during `apply`. */
-  requestCheckpoint(): void {
-    const take = (): Promise<unknown> => this.runningParts().loop.snapshotNow(ONLY_GROUP);
-    // It fails if the node stops, or with an error of the disk, which the replica reports itself.
-    Promise.resolve()
-      .then(take)
-      .catch(() => undefined);
-  }
-
-  /** Why the replica has stopped; undefined while it runs. */
-  get refusal(): FlotillaError | undefined {
-    return this.runningParts().groups.set.get(ONLY_GROUP)?.refusal();
-  }
-
-  /**
-   * Stops the replica, because its state machine has failed outside of `apply`. It is reopened as after any failure.
-   */
-  fail(error: Error): void {
-    this.runningParts().groups.set.get(ONLY_GROUP)?.fail(error, 'using its state');
-  }
-
-  /** The cluster level that a member understands; undefined without a connection to it. */
-  understoodLevelOf(member: number): number | undefined {
-    return this.runningParts().links.understoodLevelOf(member);
-  }
-
-  /** Stands for the present connection to a member; undefined without one. */
-  connectionTo(member: number): object | undefined {
-    return this.runningParts().links.helloOf(member);
-  }
-
-  /** For the requests that the adapters of two members exchange. */
-  get requests(): Pick<PeerRequests, 'handle' | 'call'> {
-    return this.runningParts().requests;
-  }
-
-  protected override async openFolder(runtime: Runtime, stopping: AbortSignal): Promise<NodeSetup> {
-    return { ...(await super.openFolder(runtime, stopping)), guide: this.#parts.guide };
-  }
-
-  /** Tells the program of a failure that leaves the replica running. */
-  report(error: FlotillaError): void {
-    this.#parts.report(error);
   }
 
   readiness(): Readiness {

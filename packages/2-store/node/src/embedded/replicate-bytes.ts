@@ -1,4 +1,4 @@
-import type { HealingGuide, RaftNodeOptions, StateMachine } from '@flotilla/cluster/internal';
+import type { RaftNodeOptions, StateMachine } from '@flotilla/cluster/internal';
 import { invalidArgument, isMap, record } from '@flotilla/errors/internal';
 import { readCredentials } from '../certificates/read-credentials.js';
 import type { EmbeddedOptions } from './embedded-options.js';
@@ -27,7 +27,7 @@ export interface ReplicateOptions
 }
 
 /** `replicate` for a state machine over bytes. */
-export async function replicateBytes(options: ReplicateOptions, guide?: HealingGuide): Promise<GroupNode> {
+export async function replicateBytes(options: ReplicateOptions): Promise<GroupNode> {
   if (options.members === undefined && ('listen' in options || 'seeds' in options))
     throw invalidArgument(
       'machine',
@@ -41,5 +41,5 @@ export async function replicateBytes(options: ReplicateOptions, guide?: HealingG
   const addresses: ReadonlyMap<number, string> = isMap(members)
     ? members
     : new Map(Object.entries(members).map(([id, url]) => [Number(id), url]));
-  return await startGroup({ ...rest, members: addresses, stateMachine: machine }, guide);
+  return await startGroup({ ...rest, members: addresses, stateMachine: machine });
 }

@@ -1,4 +1,4 @@
-import type { HealingGuide, RaftNodeOptions } from '@flotilla/cluster/internal';
+import type { RaftNodeOptions } from '@flotilla/cluster/internal';
 import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { closeInOrder } from '../close-in-order.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
@@ -17,7 +17,6 @@ type GroupOptions = Omit<RaftNodeOptions, keyof EmbeddedOptions>;
 /** Starts a member of a single group inside this program. */
 export async function startGroup(
   options: GroupOptions & EmbeddedOptions & Pick<SpiffeOptions, 'spiffeMembers'>,
-  guide?: HealingGuide,
 ): Promise<GroupNode> {
   const { spiffeMembers, ...rest } = options;
   const group = Object.fromEntries(Object.entries(rest).filter(([name]) => !EMBEDDED_OPTION_NAMES.includes(name)));
@@ -31,7 +30,7 @@ export async function startGroup(
   requirePermissions(config);
   return await startInProgram(options, config, (program) => {
     const lifecycle = new ServerLifecycle(config, program);
-    return lifecycle.retry(() => openGroup(group as unknown as GroupOptions, config, lifecycle, program, guide));
+    return lifecycle.retry(() => openGroup(group as unknown as GroupOptions, config, lifecycle, program));
   });
 }
 
@@ -40,7 +39,6 @@ async function openGroup(
   config: ServerConfig,
   lifecycle: ServerLifecycle,
   program: Program,
-  guide: HealingGuide | undefined,
 ): Promise<GroupNode> {
   await using stack = new AsyncDisposableStack();
   const resources = stack.use(await openResources(config, lifecycle));
@@ -58,7 +56,7 @@ async function openGroup(
   const close = (): Promise<void> => closeInOrder(() => kept[Symbol.asyncDispose](), program.close);
   const node = new GroupNode(
     { runtime: lifecycle.runtime, ...options, storage, transports, onFailed },
-    { lifecycle, folder, reloader, failure: () => failure, reopened, report: program.failed, guide, close },
+    { lifecycle, folder, reloader, failure: () => failure, reopened, close },
   );
   await node.start();
   const kept = stack.move();

@@ -20,7 +20,7 @@ const MARKS = {
 const RECENT = 'made-with-level-9';
 
 const OWNERS: Readonly<Record<FolderKind, string>> = {
-  stores: 'a server, a typed machine, a single SQLite database or a list of members; use an empty one',
+  stores: 'a server, a typed machine or a list of members; use an empty one',
   bytes: 'a state machine over bytes, which only its own program can read',
   tenants:
     'a member with tenants. Start it with replicateSqlite and numGroups, or with its database in the option machine',

@@ -71,7 +71,7 @@ export class MemberFiles implements ProgramNeeds {
     return stopping;
   }
 
-  /** A folder of stores gets its mark only when a group opens. It may turn out to be that of a single database. */
+  /** A folder of stores gets its mark only when a group opens. It may turn out to be that of a single group. */
   async #claim(catalog: Catalog): Promise<'stores' | 'tenants' | 'databases'> {
     const found = await kindOfFolder(catalog);
     if (found === 'bytes' || (found === 'tenants' && !this.databases.has(DEFAULT_MACHINE))) throw foreignFolder(found);

@@ -35,8 +35,6 @@ export interface CallTarget {
   readonly allRows?: (compiled: Compiled, values: readonly SqlValue[], options: RunOptions) => readonly unknown[];
   /** Called before each statement, and each row of an iterator. @throws if the function must stop */
   readonly checkMayGoOn?: () => void;
-  /** Only where replicas repeat the writes. */
-  readonly writer?: { readonly counters: { remember(): void } };
 }
 
 /** Runs the writes of one command. */
@@ -177,7 +175,6 @@ export class CallStatements {
     const compiled = this.compile(sql);
     if (compiled.kind !== 'read') return this.execute(sql, 'all', bindings, options).rows.values();
     const statement = configure(reader.statementOfItsOwn(compiled), options, options);
-    this.#beforeRead(compiled);
     const readsVirtualTable =
       this.#writes !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);
     const rows = connection.watched(() => statement.iterate(...argumentsOf(bindings)));
@@ -212,7 +209,6 @@ export class CallStatements {
 
   #read(compiled: Compiled, method: Method, bindings: Bindings, options: RunOptions): Executed {
     const values = argumentsOf(bindings);
-    this.#beforeRead(compiled);
     return this.#database.reader.read(compiled, (statement) => {
       configure(statement, options, method === 'run' ? UNREAD_ROWS : options);
       if (method === 'run') return { rows: [], ...statement.run(...values) };
@@ -222,13 +218,6 @@ export class CallStatements {
           : (this.#database.allRows?.(compiled, values, options) ?? statement.all(...values));
       return { rows, changes: 0, lastInsertRowid: 0 };
     });
-  }
-
-  /** Some reads change the counters: an EXPLAIN, and those that make a full-text index write. */
-  #beforeRead({ tokens }: Compiled): void {
-    const { connection, writer } = this.#database;
-    if (this.#writes !== undefined && (tokens[0] === 'explain' || connection.ofSchema(hasVirtualTables)))
-      writer?.counters.remember();
   }
 
   #readsVirtualTable({ sql, tokens }: Compiled): boolean {
@@ -264,7 +253,6 @@ export class CallStatements {
     try {
       for (;;) {
         this.#checkRunning();
-        if (cursor.readsVirtualTable) this.#database.writer?.counters.remember();
         const next = this.#database.connection.watched(() => cursor.rows.next());
         if (next.done === true && cursor.error !== undefined) throw cursor.error;
         if (next.done === true) return;

@@ -38,7 +38,7 @@ const STATEMENT_CHARACTERS = 2_000;
 const STATEMENT_ERRORS: ReadonlySet<number> = new Set([1, 18, 19, 20, 25]);
 
 /** A cache of what is known about statements, by their SQL. */
-export function statementCache<T>(): BoundedCache<string, T> {
+function statementCache<T>(): BoundedCache<string, T> {
   return new BoundedCache(CACHED_CHARACTERS_MAX, (sql) => STATEMENT_CHARACTERS + sql.length);
 }
 
@@ -53,8 +53,6 @@ export class PlainConnection {
   checksRecursion: boolean = false;
   /** Counts the calls of `compile`, of which each run of a statement makes one. */
   statementCount: number = 0;
-  /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
-  onIndexError: (() => void) | undefined;
   readonly #path: string;
   readonly #own = statementCache<NativeStatement>();
   readonly #compiled = statementCache<Compiled>();
@@ -206,7 +204,6 @@ export class PlainConnection {
   #indexError(error: Error): Error {
     if (UNREADABLE_INDEX.test(error.message) && !this.ofSchema(mayBeOutOfStep))
       return this.damage(error.message, error);
-    this.onIndexError?.();
     return error;
   }
 

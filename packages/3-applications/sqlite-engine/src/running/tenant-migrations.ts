@@ -109,7 +109,8 @@ export class TenantMigrations {
     for (const step of steps) runStep(connection, step, hasKeysOff);
     if (settings.includes('writable_schema')) connection.setWritableSchema(false);
     dropTemporaryObjects(connection);
-    connection.own(NOTE, text);
+    // Through `writable_schema`, a migration can remove this table. That is its own fault, and not the disk's.
+    connection.watched(() => connection.native.prepare(NOTE).run(text));
     if (broken !== undefined) checkNoWorse(brokenReferences(connection), broken);
     connection.watched(() => connection.native.exec('COMMIT'));
     connection.ownScript(

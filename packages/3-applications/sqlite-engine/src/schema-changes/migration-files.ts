@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { badArgument, check, invalidConfig, PATH, TEXT } from '@flotilla/errors/internal';
 import { readTextFile } from '@flotilla/storage-node/internal';
-import type { DatabaseCode } from '../database-api.js';
+import type { SqliteDefinition } from '../database-api.js';
 import { type FileRole, roleOf } from './undo-files.js';
 import { upPartOf } from './up-part.js';
 
@@ -26,7 +26,7 @@ export type PathParser = (path: string, name: string) => string;
 
 /** @throws {FlotillaError} InvalidArgument; InvalidConfig if the folder cannot be read, or has no migrations */
 export async function readMigrations(
-  given: DatabaseCode['migrations'],
+  given: SqliteDefinition['migrations'],
   parsePath: PathParser = (path) => path,
 ): Promise<readonly Migration[]> {
   if (Array.isArray(given)) {

@@ -21,6 +21,9 @@ export function listOf(all: readonly Migration[]): MigrationList {
   const toRun = all.filter(({ role }) => role === 'migration');
   // Release 0.7 also ran the files that undo a migration, so the history of an imported file may have those.
   const undone = all.filter(({ role }) => role === 'undo').map(({ sql }) => idOf(sql));
+  const ids = undone.length === 0 ? [] : toRun.map(({ sql }) => idOf(sql));
+  // A migration that named itself as reverted would run once more.
+  const declarerOf = (id: string): number => ids.findIndex((other) => other !== id);
   const migrations = toRun.map(({ label, name = '', text: whole, sql }, at): MigrationScript => {
     const marks = Array.from(whole.matchAll(MARK), ([line]) => `${line.trim()}\n`).filter(
       (line) => !sql.includes(line.trim()),
@@ -33,7 +36,7 @@ export function listOf(all: readonly Migration[]): MigrationList {
       label,
       text,
       otherIds: [...otherIds, ...withDownPart],
-      reverts: at === 0 ? [...reverts, ...undone] : reverts,
+      reverts: [...reverts, ...undone.filter((id) => declarerOf(id) === at)],
     };
   });
   return { migrations, schema: crc32c(utf8Encode(JSON.stringify(toRun.map(({ sql }) => sql)))) || 1 };

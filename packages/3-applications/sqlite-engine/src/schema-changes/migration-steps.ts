@@ -1,4 +1,4 @@
-// Which statements of a migration run. For the single database, these rules are part of the format of the log.
+// Which statements of a migration run. `flotilla convert` replays stored logs by these rules too.
 import { HISTORY_TABLE, refused } from '../sql/refusals.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../sql/statement-kind.js';
 import { statementsOf, tokensOf } from '../sql/tokens.js';

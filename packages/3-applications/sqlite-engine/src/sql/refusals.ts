@@ -1,18 +1,13 @@
 // What the text of a statement tells about whether it can be replicated. This catches mistakes; it is not a sandbox.
 import { type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Bindings } from './parameters.js';
-import { nameOf } from './tokens.js';
 
-/** The tables, savepoints, functions and triggers of the adapter. */
-const OWN_NAME =
-  /^flotilla_(?:(?:state|reset|probe(?:_parent|_child)?|trial|command|created|digest|drain|spooling|spool_\d+)$|digest )/;
+/** The temporary tables of the engine, and those of a replay in `flotilla convert`. */
+const OWN_NAME = /^flotilla_(?:reset|spooling|spool_\d+)$/;
 /** A write may read this table of the adapter, but only a migration's end may change it. */
 export const HISTORY_TABLE = 'flotilla_migrations';
 export const CREATE_HISTORY =
   'CREATE TABLE IF NOT EXISTS flotilla_migrations (number INTEGER PRIMARY KEY, sql TEXT NOT NULL)';
-export const NOTE_MIGRATION = 'INSERT INTO flotilla_migrations VALUES (?, ?)';
-
-export const ROLLBACK_REASON = 'ROLLBACK would also undo earlier commands; use ABORT';
 
 const NUL_REASON =
   'a parameter has a NUL character, at which Deno and Node 26.0 would cut the text when they read it. ' +
@@ -20,15 +15,6 @@ const NUL_REASON =
 
 export function refused(sql: string, reason: string): FlotillaError<'InvalidArgument'> {
   return invalidArgument('sql', `${shown(sql)} is refused: ${reason}`);
-}
-
-/** Checks a statement that writes. @throws {FlotillaError} InvalidArgument */
-export function checkText(sql: string, tokens: readonly string[]): void {
-  for (const [at, token] of tokens.entries()) {
-    if (token === 'rollback' && resolvesConflict(tokens.slice(Math.max(0, at - 2), at).join(' ')))
-      throw refused(sql, ROLLBACK_REASON);
-    if (/^.?flotilla_/i.test(token) && isOwnName(nameOf(token))) throw ownNameRefused(sql, nameOf(token));
-  }
 }
 
 /** For a runtime that cuts a text at its first NUL character. @throws {FlotillaError} InvalidArgument */
@@ -43,8 +29,4 @@ export function isOwnName(name: string): boolean {
 
 export function ownNameRefused(sql: string, name: string): FlotillaError<'InvalidArgument'> {
   return refused(sql, `the name ${name} belongs to Flotilla`);
-}
-
-function resolvesConflict(wordsBefore: string): boolean {
-  return ['insert or', 'update or', 'on conflict', 'raise ('].includes(wordsBefore);
 }

@@ -15,7 +15,7 @@ const KIND_BY_KEYWORD: ReadonlyMap<string | undefined, StatementKind> = new Map(
 ]);
 
 /** The pragmas that only read, although they take an argument (sqlite.org/pragma.html). */
-export const SCHEMA_PRAGMAS: ReadonlySet<string> = new Set([
+const SCHEMA_PRAGMAS: ReadonlySet<string> = new Set([
   'foreign_key_check',
   'foreign_key_list',
   'index_info',

@@ -3,9 +3,9 @@ import type { Runtime } from '@flotilla/runtime';
 import type { MachineFolders } from '@flotilla/storage';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import type { KeptTenants, keepTenants, TenantRunner } from '@flotilla/tenants/internal';
-import type { DatabaseCode } from '../database-api.js';
+import type { SqliteDefinition } from '../database-api.js';
 
-export type { Database, DatabaseCode } from '../database-api.js';
+export type { Database, SqliteDefinition } from '../database-api.js';
 
 /** What a member with temporary files is made of. */
 export interface TemporaryParts extends Omit<Parameters<typeof keepTenants>[2], 'disk' | 'databases'> {
@@ -27,7 +27,7 @@ export interface DatabaseOrigin {
 export interface TemporaryEngine {
   /** Rejects with InvalidArgument or InvalidConfig. It waits for I/O only if the migrations are in a folder. */
   readonly loadDatabase: (
-    code: DatabaseCode,
+    code: SqliteDefinition,
     tenantBytesMax?: number,
     origin?: DatabaseOrigin,
   ) => Promise<LoadedDatabase>;

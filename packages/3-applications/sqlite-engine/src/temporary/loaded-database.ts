@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { PAGE_BYTES, TENANT_BYTES_DEFAULT } from '@flotilla/tenants/internal';
-import type { DatabaseCode } from '../database-api.js';
+import type { SqliteDefinition } from '../database-api.js';
 import { SqliteScheduler } from '../sqlite-scheduler.js';
 import { tenantDefinitionOf } from '../tenant-definition.js';
 import type { DatabaseOrigin, LoadedDatabase } from './engine-api.js';
 
 /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
 export async function loadDatabase(
-  code: DatabaseCode,
+  code: SqliteDefinition,
   tenantBytesMax: number = TENANT_BYTES_DEFAULT,
   { release, module, imports = [] }: DatabaseOrigin = {},
 ): Promise<LoadedDatabase> {

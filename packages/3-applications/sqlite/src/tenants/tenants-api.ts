@@ -18,10 +18,10 @@ export interface DatabaseEffectContext<
 }
 
 /** The argument of `defineDatabase`. */
-export interface DatabaseDefinition<Commands extends SqlFunctions, Queries extends SqlFunctions> extends Pick<
-  SqliteDefinition<Commands, Queries>,
-  'migrations' | 'commands' | 'queries'
-> {
+export interface DatabaseDefinition<
+  Commands extends SqlFunctions,
+  Queries extends SqlFunctions,
+> extends SqliteDefinition<Commands, Queries> {
   /**
    * Asynchronous functions that commands order with `db.effect`. They run on the event loop, and may call their tenant
    * as `this.instance`.
@@ -61,7 +61,7 @@ export interface DefinedDatabase<Commands, Queries> extends Machine<object, Comm
   readonly migrations: SqliteDefinition['migrations'];
 }
 
-/** Options for `replicateSqlite` with a database for each tenant: those of `serve`, and the code of the databases. */
+/** Options for `replicateSqlite`: those of `serve`, and the code of the databases. */
 export interface TenantsOptions<Commands extends SqlFunctions, Queries extends SqlFunctions>
   extends Omit<ServeOptions, 'storage' | 'folder'>, DatabaseDefinition<Commands, Queries> {
   /** How many groups the tenants are spread over. It never changes, so take 16, unless one would get over 10 GiB. */

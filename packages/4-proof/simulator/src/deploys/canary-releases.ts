@@ -1,5 +1,5 @@
 // A database whose commands set timers and start effects, and a release of it that erases a column.
-import type { Database, DatabaseCode } from '@flotilla/sqlite-engine/internal/temporary';
+import type { Database, SqliteDefinition } from '@flotilla/sqlite-engine/internal/temporary';
 import type { Release } from './releases.js';
 
 /** The kinds of function that a tenant can meet. */
@@ -10,7 +10,7 @@ export type FunctionKind = (typeof FUNCTION_KINDS)[number];
 type Witness = (key: string, kind: FunctionKind) => void;
 
 /** The calls of both releases. A function does not know its tenant, so each takes the key. */
-export interface CanaryCalls extends DatabaseCode {
+export interface CanaryCalls extends SqliteDefinition {
   readonly commands: { add(db: Database, key: string, id: number, phone: string): void };
   readonly queries: { count(db: Database, key: string): number };
 }

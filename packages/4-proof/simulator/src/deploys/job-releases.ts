@@ -1,12 +1,12 @@
 // A database whose tenants each have one recurring job, in three releases.
-import type { Database, DatabaseCode } from '@flotilla/sqlite-engine/internal/temporary';
+import type { Database, SqliteDefinition } from '@flotilla/sqlite-engine/internal/temporary';
 import type { Release } from './releases.js';
 
 /** In virtual ms. */
 export const PERIOD_MS = 700;
 
 /** The calls of all releases. */
-export interface JobCalls extends DatabaseCode {
+export interface JobCalls extends SqliteDefinition {
   readonly commands: typeof COMMANDS;
   readonly queries: typeof QUERIES;
 }

@@ -1,6 +1,6 @@
 // The releases of a database that a team deploys one after another.
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Database, DatabaseCode } from '@flotilla/sqlite-engine/internal/temporary';
+import type { Database, SqliteDefinition } from '@flotilla/sqlite-engine/internal/temporary';
 
 /** What only some releases can store: a positional argument, a property, and two commands. */
 export type Feature = 'phone' | 'color' | 'tag' | 'draft';
@@ -13,7 +13,7 @@ export interface Entry {
 }
 
 /** The calls of all releases. */
-export interface ReleaseCalls extends DatabaseCode {
+export interface ReleaseCalls extends SqliteDefinition {
   readonly commands: {
     add(db: Database, entry: Omit<Entry, 'phone'>, phone?: string): void;
     tag(db: Database, id: number): void;
@@ -30,7 +30,7 @@ export interface Release {
   readonly features: readonly Feature[];
   /** The names of its migrations. Each migration adds its name to the table `runs`, so a skip or a second run shows. */
   readonly migrations: readonly string[];
-  readonly code: DatabaseCode;
+  readonly code: SqliteDefinition;
 }
 
 /** The migration that is taken back, and the table that it leaves in the tenants that have met it. */

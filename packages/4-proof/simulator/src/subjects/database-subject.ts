@@ -1,6 +1,6 @@
 import { type MachinesByName, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import type { Gateway } from '@flotilla/gateway';
-import { type DatabaseCode, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
+import { type SqliteDefinition, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { StoredPoints } from '../backups/stored-points.js';
 import { DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
@@ -47,7 +47,7 @@ function restoringWith(engine: TemporaryEngine): Bank['withRestored'] {
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
     const { groups } = storesOfMachines(machinesByName({ machines }), { client, printsFailures: false });
     const loaded = DATABASES.map(
-      async (name) => [name, await engine.loadDatabase(machines[name] as object as DatabaseCode)] as const,
+      async (name) => [name, await engine.loadDatabase(machines[name] as object as SqliteDefinition)] as const,
     );
     const databases = new Map(await Promise.all(loaded));
     const parts = { groups, runtime, databases, client, isOfTenantsAlone: false, markFolder: () => Promise.resolve() };

@@ -1,5 +1,5 @@
 import { databaseMachine, machinesByName } from '@flotilla/machine/internal';
-import { type DatabaseCode, loadEngine } from '@flotilla/sqlite-engine/internal/temporary';
+import { type SqliteDefinition, loadEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { JOURNAL } from '../tenants/journal-database.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
 import { type TenantMembers, TenantWorkload } from '../tenants/tenant-workload.js';
@@ -12,7 +12,7 @@ export interface TenantSubjectOptions {
    * The release of a process that starts now. Its migrations must be a list, not a folder. By default, all have
    * `JOURNAL`, and do not check it.
    */
-  readonly releaseFor?: (life: ApplicationLife) => DatabaseCode;
+  readonly releaseFor?: (life: ApplicationLife) => SqliteDefinition;
   /** The clients of a run (default: those of `JOURNAL`). */
   readonly workload?: (context: WorkloadContext, members: TenantMembers) => Workload;
 }

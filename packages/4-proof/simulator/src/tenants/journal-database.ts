@@ -1,6 +1,6 @@
 // The database of the simulated tenants: a journal of the commands that it has had, each with a payload.
 import { crc32c } from '@flotilla/bytes';
-import type { Database, DatabaseCode } from '@flotilla/sqlite-engine/internal/temporary';
+import type { Database, SqliteDefinition } from '@flotilla/sqlite-engine/internal/temporary';
 
 /** The argument of a command. */
 export interface JournalEntry {
@@ -19,7 +19,7 @@ export interface Audit {
 }
 
 /** The calls that the clients make. Each release has these, or some of them. */
-export interface JournalCode extends DatabaseCode {
+export interface JournalCode extends SqliteDefinition {
   readonly commands: {
     /** Returns the ids of all entries, in their order. */
     append(db: Database, entry: JournalEntry): number[];

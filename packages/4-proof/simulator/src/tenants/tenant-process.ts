@@ -6,7 +6,7 @@ import type { KvGroups } from '@flotilla/kv';
 import { machineStatus } from '@flotilla/kv/internal/endpoint';
 import { isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import type { DatabaseCode, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
+import type { SqliteDefinition, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
 import { readOrZeros } from '@flotilla/storage/internal';
 import {
@@ -28,7 +28,7 @@ const SCRATCH = 'scratch';
 interface ProcessRelease {
   readonly machines: MachinesByName;
   /** What the database `default` was made of, if there is one. */
-  readonly code?: DatabaseCode;
+  readonly code?: SqliteDefinition;
   /** Whether the member compares its databases with those of the others. */
   readonly isChecked: boolean;
 }
@@ -63,7 +63,7 @@ export class TenantProcess implements ApplicationInstance {
     this.#disk = new FaultyTenantDisk(this.#files, disk);
   }
 
-  get code(): DatabaseCode | undefined {
+  get code(): SqliteDefinition | undefined {
     return this.#release.code;
   }
 
@@ -113,7 +113,7 @@ export class TenantProcess implements ApplicationInstance {
     for (const [name, machine] of this.#release.machines) {
       if (!isDatabase(machine)) continue;
       const [loaded, scratch] = [
-        await this.#engine.loadDatabase(machine as object as DatabaseCode),
+        await this.#engine.loadDatabase(machine as object as SqliteDefinition),
         `${SCRATCH}/${name}`,
       ];
       const started = await loaded.startRunner(files.realPathOf(scratch), runtime);

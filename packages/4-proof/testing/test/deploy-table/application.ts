@@ -8,7 +8,7 @@ import { databaseMachine, machinesByName } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import {
   type Database,
-  type DatabaseCode,
+  type SqliteDefinition,
   type DatabaseOrigin,
   loadEngine,
 } from '@flotilla/sqlite-engine/internal/temporary';
@@ -149,7 +149,7 @@ function bundle(entry: string): string {
 }
 
 /** Notes the imports of a module, as the thread of a member does. */
-function load(path: string): { readonly code: DatabaseCode; readonly imports: readonly ResolvedImport[] } {
+function load(path: string): { readonly code: SqliteDefinition; readonly imports: readonly ResolvedImport[] } {
   const imports: ResolvedImport[] = [];
   const hooks = registerHooks({
     resolve(specifier, context, next) {
@@ -159,7 +159,7 @@ function load(path: string): { readonly code: DatabaseCode; readonly imports: re
     },
   });
   try {
-    return { code: require(path) as DatabaseCode, imports };
+    return { code: require(path) as SqliteDefinition, imports };
   } finally {
     hooks.deregister();
   }

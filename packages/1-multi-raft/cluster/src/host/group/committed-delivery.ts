@@ -221,7 +221,7 @@ export class CommittedDelivery {
  * @throws InvariantViolation for invalid bytes. A committed entry that cannot be read stops its group; it is never
  * skipped.
  */
-function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
+export function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
   const change = entry.type === EntryType.ConfChange ? decodeConfChange(entry.data) : decodeConfChangeV2(entry.data);
   invariant(
     change.kind !== 'malformed',

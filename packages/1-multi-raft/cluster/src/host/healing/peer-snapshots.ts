@@ -4,7 +4,6 @@ import { groupNotFound } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { type PeerRequests, RequestId, type RequestKind } from '../peers/peer-requests.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
-import type { HealingGuide } from './healing-guide.js';
 
 /** The snapshot that a stopped replica needs. */
 interface WantedSnapshot {
@@ -27,8 +26,6 @@ export interface RebuildPeers {
   readonly requests: Pick<PeerRequests, 'handle' | 'call'>;
   /** The connected nodes that may hold a group, and that understand `SNAPSHOT_FOR_REBUILD`. */
   holdersOf(group: number): readonly number[];
-  /** Only for a node with a single group. */
-  readonly guide?: HealingGuide | undefined;
 }
 
 /**
@@ -53,7 +50,7 @@ export class PeerSnapshots {
    * Asks one peer after the other, and resolves to whether a snapshot is stored here now. The last known leader is the
    * first. Later the peers take turns, since a snapshot that has arrived may still be impossible to restore.
    */
-  async fetch(stopped: Group, index: number, sources: readonly number[] | undefined): Promise<boolean> {
+  async fetch(stopped: Group, index: number): Promise<boolean> {
     const { installer, context, files } = this.#snapshots;
     const { id: group, incarnation, raw } = stopped;
     // Only the newest snapshot is ever restored. Those of earlier attempts would fill the disk.
@@ -62,7 +59,7 @@ export class PeerSnapshots {
     this.#asked.set(stopped, asked);
     const rank = (node: number): number => 2 * (asked.get(node) ?? 0) + Number(node !== raw.leader);
     const options = { timeoutMs: Infinity, signal: context.signal, group };
-    for (const node of (sources ?? this.#peers.holdersOf(group)).toSorted((a, b) => rank(a) - rank(b))) {
+    for (const node of this.#peers.holdersOf(group).toSorted((a, b) => rank(a) - rank(b))) {
       asked.set(node, (asked.get(node) ?? 0) + 1);
       const ask = (): Promise<undefined> =>
         this.#peers.requests.call(node, SNAPSHOT_FOR_REBUILD, { group, incarnation, index }, options);

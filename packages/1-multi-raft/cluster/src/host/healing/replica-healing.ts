@@ -4,7 +4,6 @@ import type { LogEngine } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
 import { isForeignState } from '../snapshot/disk-recovery.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
-import type { HealingGuide, HealingPlan } from './healing-guide.js';
 import { PeerSnapshots, type RebuildPeers } from './peer-snapshots.js';
 import { indexToReach, reopenReplica } from './replica-reopening.js';
 
@@ -17,10 +16,6 @@ const PAUSE_MS_MAX = 300_000;
 const FAILURES_BEFORE_REBUILD = 3;
 /** A replica that has run for this long since it was reopened counts as healed (ms). */
 const HEALED_AFTER_MS = 120_000;
-
-/** How often a guide is asked for its plan (ms). */
-const GUIDE_POLL_MS = 250;
-const ANY_STATE: HealingPlan = { sources: undefined, mayReopen: true };
 
 /** A replica on this node that does not run. */
 export interface StoppedReplica {
@@ -56,7 +51,6 @@ export class ReplicaHealing {
   readonly #snapshots: Snapshots;
   readonly #log: LogEngine;
   readonly #peers: PeerSnapshots | undefined;
-  readonly #guide: HealingGuide | undefined;
   readonly #troubles = new Map<number, Trouble>();
 
   /** @param peers Without them, replicas are only reopened */
@@ -64,7 +58,6 @@ export class ReplicaHealing {
     this.#snapshots = snapshots;
     this.#log = log;
     this.#peers = peers && new PeerSnapshots(snapshots, peers);
-    this.#guide = peers?.guide;
     snapshots.context.groups.observe({
       groupStopped: (group) => this.#stopped(group),
       groupRemoved: (group) => void this.#troubles.delete(group),
@@ -102,12 +95,12 @@ export class ReplicaHealing {
     for (let tookMs = 0; ;) {
       trouble.failures++;
       const pauseMs = Math.max(backoffMs(PAUSES, trouble.failures), Math.min(PAUSE_PER_ATTEMPT * tookMs, PAUSE_MS_MAX));
-      const plan = await this.#nextPlan(stopped, pauseMs);
-      if (plan === undefined || signal.aborted || !stopped.hasFailedState) return;
+      await Promise.allSettled([delay(runtime, pauseMs, signal)]);
+      if (signal.aborted || !stopped.hasFailedState) return;
       if (loop.refusal() !== undefined) continue;
       const startMs = runtime.now();
       try {
-        await this.#attempt(stopped, trouble, cause, plan);
+        await this.#attempt(stopped, trouble, cause);
         trouble.reopenedAtMs = runtime.now();
         return;
       } catch (error) {
@@ -117,28 +110,14 @@ export class ReplicaHealing {
     }
   }
 
-  /** Waits for the next attempt. Resolves to undefined if there is to be none. */
-  async #nextPlan(stopped: Group, pauseMs: number): Promise<HealingPlan | undefined> {
-    const { runtime, signal } = this.#snapshots.context;
-    const dueMs = runtime.now() + pauseMs;
-    while (!signal.aborted && stopped.hasFailedState) {
-      await Promise.allSettled([delay(runtime, this.#guide === undefined ? pauseMs : GUIDE_POLL_MS, signal)]);
-      const plan = this.#guide === undefined ? ANY_STATE : await this.#guide.plan(runtime.now() >= dueMs);
-      if (plan !== undefined) return plan;
-    }
-    return undefined;
-  }
-
-  async #attempt(stopped: Group, trouble: Trouble, cause: unknown, plan: HealingPlan): Promise<void> {
-    const { files, context } = this.#snapshots;
+  async #attempt(stopped: Group, trouble: Trouble, cause: unknown): Promise<void> {
+    const { files } = this.#snapshots;
     // A start takes the newest snapshot, so the peer's must not be older than a damaged one.
     const index = Math.max(1, indexToReach(stopped), files.newest.get(stopped.id)?.index ?? 0);
-    trouble.isRebuilding = plan.mayReopen ? this.#needsRebuild(trouble, cause) : !context.isSilent();
+    trouble.isRebuilding = this.#needsRebuild(trouble, cause);
     try {
-      const isFetched = trouble.isRebuilding && (await this.#peers?.fetch(stopped, index, plan.sources)) === true;
+      const isFetched = trouble.isRebuilding && (await this.#peers?.fetch(stopped, index)) === true;
       trouble.isRebuilding = isFetched;
-      if (isFetched) this.#guide?.fetched();
-      else if (!plan.mayReopen) throw cause;
       await reopenReplica(this.#snapshots, this.#log, stopped, isFetched ? 'peer' : 'own');
     } finally {
       trouble.isRebuilding = false;

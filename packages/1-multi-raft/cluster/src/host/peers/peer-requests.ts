@@ -64,9 +64,7 @@ export const RequestId = {
   BackupKeep: 73,
   KeyspaceSizes: 80,
   KeyspaceRates: 81,
-  SqliteCopy: 90,
-  SqliteRehearsal: 91,
-  SqliteRuntime: 92,
+  // 90 to 92 are retired.
   IndexVersions: 100,
   IndexExamples: 101,
   IndexValues: 102,

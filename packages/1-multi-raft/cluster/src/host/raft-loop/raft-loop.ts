@@ -13,6 +13,7 @@ import { type AppendBatch, AppendQueue } from '../log/append-queue.js';
 import { LogWriter } from '../log/log-writer.js';
 import type { ExpectedLog } from '../log/recovery.js';
 import { type EpochMark, NO_EPOCH, type PeerNetwork } from '../peers/peer-network.js';
+import { ownerName } from '../snapshot/checkpoint-record.js';
 import { FirstSnapshots } from '../snapshot/first-snapshots.js';
 import { snapshotOptionsOf } from '../snapshot/snapshot-options.js';
 import { Snapshots, type SnapshotSizes } from '../snapshot/snapshots.js';
@@ -124,7 +125,7 @@ export class RaftLoop implements AsyncDisposable {
       groups,
       store: options.snapshots,
       machineFolders: options.machineFolders,
-      owner: `node ${groups.nodeId} (${options.folderId ?? ''})`,
+      owner: ownerName(groups.nodeId, options.folderId),
       options: snapshotOptionsOf(options.snapshotting, runtime.memory?.()),
       peers,
       epoch: this.#epoch,

@@ -11,6 +11,11 @@ export interface CheckpointRecord {
   readonly mark: SnapshotMark;
 }
 
+/** The `owner` of the records that a node writes. */
+export function ownerName(nodeId: number, folderId: string = ''): string {
+  return `node ${nodeId} (${folderId})`;
+}
+
 export const CHECKPOINT_RECORD: Codec<CheckpointRecord> = versioned(
   1,
   struct({

@@ -8,6 +8,9 @@ import type { DiskStates, OpenedState } from './disk-states.js';
 
 const FOREIGN = 'belongs to another replica';
 
+/** The part of `DiskStates` that a recovery uses. */
+export type RecoveryDisk = Pick<DiskStates, 'open' | 'restore' | 'checkpointAt'>;
+
 /**
  * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
  * snapshot counts only if it is newer, as after a crash during its installation, or if the machine was in memory so
@@ -17,7 +20,7 @@ const FOREIGN = 'belongs to another replica';
  * rebuild it
  */
 export async function recoverOnDisk(
-  disk: DiskStates,
+  disk: RecoveryDisk,
   group: number,
   machine: DiskMachine,
   found: RecoveredGroup | undefined,

@@ -8,7 +8,7 @@ export const NIGHTLY_TESTS: readonly string[] = [
   // CI keeps keys-documented, backup-documented, tls, locks, members and deployment-files.
   'apps/server/e2e/{certificates,growing,pages,repair}-documented.test.ts',
   'apps/server/e2e/{certificates,kubernetes,lock-command,memory,slow-links,spiffe}.test.ts',
-  // CI keeps upgrade, databases-upgrade and quic.
+  // CI keeps upgrade, library-upgrade and quic.
   'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
   'packages/3-applications/sqlite/test/beside-plain-sqlite.slow.test.ts',
   // CI keeps streamed-snapshots and the members on small disks of tenant-room.

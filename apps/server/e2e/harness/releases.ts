@@ -4,10 +4,13 @@ import { basename, dirname, join } from 'node:path';
 import { repository } from '@flotilla/fleet';
 import { build } from 'esbuild';
 
-/** Whether this clone's history has a commit. A shallow clone lacks those of earlier releases. */
-export function hasCommit(commit: string): boolean {
+/** The last release, from which a rolling upgrade works. */
+export const LAST_RELEASE = { commit: 'd9453e3f', level: 11 };
+
+/** Whether this clone's history has the last release. A shallow clone lacks it. */
+export function hasLastRelease(): boolean {
   try {
-    execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository, stdio: 'ignore' });
+    execFileSync('git', ['cat-file', '-e', `${LAST_RELEASE.commit}^{commit}`], { cwd: repository, stdio: 'ignore' });
     return true;
   } catch {
     return false;
@@ -15,18 +18,18 @@ export function hasCommit(commit: string): boolean {
 }
 
 /**
- * Builds the `flotilla` program of an earlier release in `folder` and returns its path. It runs with the dependencies
+ * Builds the `flotilla` program of the last release in `folder` and returns its path. It runs with the dependencies
  * installed here.
  */
-export async function buildRelease(commit: string, folder: string): Promise<string> {
-  unpack(commit, folder);
+export async function buildRelease(folder: string): Promise<string> {
+  unpack(folder);
   await bundle(folder, join(folder, 'apps/server/src/main.ts'), join(folder, 'apps/server/dist/main.js'));
   return join(folder, 'apps/server/bin/flotilla.js');
 }
 
 /** Like `buildRelease`, for the module that programs import as `flotilla`, or for another entry point of it. */
-export async function buildLibrary(commit: string, folder: string, entry = 'index'): Promise<string> {
-  unpack(commit, folder);
+export async function buildLibrary(folder: string, entry = 'index'): Promise<string> {
+  unpack(folder);
   const flotilla = realpathSync(join(folder, 'node_modules/@flotilla/flotilla'));
   const library = join(flotilla, `dist/${entry}.js`);
   await bundle(folder, join(flotilla, `src/${entry}.ts`), library);
@@ -47,13 +50,17 @@ async function bundle(folder: string, entry: string, outfile: string): Promise<v
 }
 
 /** Does nothing if the folder has the release already. */
-function unpack(commit: string, folder: string): void {
+function unpack(folder: string): void {
   if (existsSync(join(folder, 'node_modules'))) return;
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
-  const sources = execFileSync('git', ['archive', commit, 'packages', 'apps/server', 'tsconfig.base.json'], {
-    cwd: repository,
-    maxBuffer: 2 ** 30,
-  });
+  const sources = execFileSync(
+    'git',
+    ['archive', LAST_RELEASE.commit, 'packages', 'apps/server', 'tsconfig.base.json'],
+    {
+      cwd: repository,
+      maxBuffer: 2 ** 30,
+    },
+  );
   execFileSync('tar', ['-x', '-C', folder], { input: sources });
   for (const path of packagesIn(join(folder, 'packages'))) {
     symlinkSync(path, join(folder, 'node_modules', '@flotilla', basename(path)), 'junction');
@@ -66,7 +73,7 @@ function unpack(commit: string, folder: string): void {
   }
 }
 
-/** The folders of all packages below a folder. From release 0.11, they lie in families. */
+/** The folders of all packages below a folder. */
 function packagesIn(folder: string): string[] {
   if (existsSync(join(folder, 'package.json'))) return [folder];
   return readdirSync(folder, { withFileTypes: true })

@@ -46,7 +46,7 @@ test('members with tenants of release 0.11.0 are upgraded one by one, and their 
     return stack.use(new Subprocess(process.execPath, args, { cwd: folder.path, interactive: true }));
   };
   const first = ['CREATE TABLE t (count); INSERT INTO t VALUES (0)', 'UPDATE t SET count = count + 100'];
-  const edited = first.with(1, `-- flotilla: edited\n${first[1]} WHERE count = 0`);
+  const edited = first.with(1, `-- flotilla: edited from 2bd776936dd2\n${first[1]} WHERE count = 0`);
   const running = seeds.map((_, at) => start(at, earlier, first));
   expect(await run(running[0]!, 'idle SELECT 1')).toEqual([{ count: 100 }]);
   const counts = new Map<string, number>();

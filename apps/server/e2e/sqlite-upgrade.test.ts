@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { freePorts, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
-import { buildLibrary, hasCommit } from './harness/releases.js';
+import { buildLibrary, hasLastRelease } from './harness/releases.js';
 
 const PATIENCE_MS = 60_000;
 
@@ -29,13 +29,12 @@ async function run(member: Subprocess, sql: string): Promise<unknown> {
   );
 }
 
-test('members with tenants of release 0.11.0 are upgraded one by one, and their histories stay valid', async (context) => {
-  const commit = 'd9453e3f';
-  context.skip(!hasCommit(commit), 'the history of this clone lacks the release');
+test('members with tenants of the last release are upgraded one by one, and their histories stay valid', async (context) => {
+  context.skip(!hasLastRelease(), 'the history of this clone lacks the release');
   await using folder = await temporaryFolder();
   await using stack = new AsyncDisposableStack();
   const [earlier, present] = [
-    await buildLibrary(commit, join(folder.path, 'release'), 'sqlite'),
+    await buildLibrary(join(folder.path, 'release'), 'sqlite'),
     join(repository, 'dist/sqlite.js'),
   ];
   await writeFile(join(folder.path, 'member.mjs'), PROGRAM);

@@ -115,7 +115,7 @@ test('installing the client brings no code of a server, and the protocol no tran
 });
 
 test('only the files that assemble machines import the code of cluster level 3', () => {
-  const isLegacy = (path) => path.startsWith('packages/3-applications/machine/src/legacy/');
+  const isLegacy = (path) => path.startsWith('packages/3-applications/machine/src/migrations/');
   const found = importsOf('packages/3-applications/machine/src/').filter(
     ({ file, target }) => isLegacy(target) && !isLegacy(file),
   );

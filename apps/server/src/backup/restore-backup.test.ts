@@ -48,7 +48,7 @@ function backup(count: number = 1): Uint8Array {
 
 /** A backup of one group with these stored keys, and when each expires. */
 function backupOf(keys: Readonly<Record<string, number | undefined>>): Uint8Array {
-  const writer = new BackupWriter(true);
+  const writer = new BackupWriter();
   const page = new ByteWriter();
   for (const [key, expiresAt] of Object.entries(keys)) {
     const pair = { key: Buffer.from(key, 'latin1'), value: new Uint8Array(0), lease: 0 };
@@ -134,7 +134,7 @@ describe('restoring', () => {
   test('keys that have expired are left out, and the others get the time that is left, also after a recovery', async () => {
     const keys = { '\0ended': NOW + 1_000, '\0later': NOW + 6_000, '\0plain': undefined };
     const { content, servers } = await restore(backupOf(keys), {}, NOW + 1_000);
-    expect(content).toMatchObject({ expiringKeys: 2, expiredKeys: 1, needsLevel3: true });
+    expect(content).toMatchObject({ expiringKeys: 2, expiredKeys: 1 });
     await recovered(servers[0]!.dataFolder);
     const store = await recovered(servers[0]!.dataFolder);
     expect([store.stats.keys, store.expiring.size]).toEqual([2, 1]);
@@ -143,18 +143,12 @@ describe('restoring', () => {
     expect(store.expiring.time).toMatchObject({ loggedMs: 1, origins: [{ node: 0 }] });
   });
 
-  test('a backup whose keys have all expired does not need cluster level 3', async () => {
-    const { content } = await restore(backupOf({ '\0ended': NOW }));
-    expect(content).toMatchObject({ expiredKeys: 1, needsLevel3: false });
-  });
-
   test('named keyspaces are kept, but not the rest of one that was being dropped', async () => {
     const directory = keyspacePrefix(DIRECTORY_KEYSPACE);
     const [kept, dropped] = [keyspacePrefix(namedKeyspace(1, 1)), keyspacePrefix(namedKeyspace(1, 2))];
     const keys = [`${directory}name`, kept, `${kept}key`, `${dropped}key`];
-    const { content, servers } = await restore(backupOf(Object.fromEntries(keys.map((key) => [key, undefined]))));
+    const { servers } = await restore(backupOf(Object.fromEntries(keys.map((key) => [key, undefined]))));
     const store = await recovered(servers[0]!.dataFolder);
-    expect(content.needsLevel3).toBe(true);
     expect(Array.from(store.ascending(''), ([key]) => key)).toEqual(keys.slice(0, 3));
   });
 

@@ -59,18 +59,17 @@ async function backup(path: string, options: BackupOptions): Promise<void> {
   await using output = opened.output;
   // Only a file needs cleaning up. A write to a pipe may block, so there the signal itself ends the process.
   const signal = opened.kind === 'file' ? interruption() : new AbortController().signal;
-  const { summary, unreachable, hasAccess } = await withClient(options, (client, waitsFor) =>
+  const { summary, unreachable } = await withClient(options, (client, waitsFor) =>
     copy({ client, output, signal, waitsFor }, options),
   );
   const { groups, tenants, exactness } = summary;
   // The file is written, but a script must not take it for a whole backup.
   if (tenants !== undefined && tenants.damaged.length > 0) process.exitCode = ExitCode.storage;
   const print = opened.kind === 'stdout' ? errorLine : line;
-  const result = { file: path, ...summary, unreachable, hasAccess };
+  const result = { file: path, ...summary, unreachable };
   if (options.json !== true) {
     print(`${path}: ${contentText(summary, groups.length)}`);
     for (const warning of warningsOf(exactness, tenants)) warn(warning);
-    if (!hasAccess) warn(WITHOUT_ACCESS);
     if (unreachable.length === 0) return;
     warn(`could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
   } else if (opened.kind === 'stdout') process.stderr.write(`${printableJson(result)}\n`);

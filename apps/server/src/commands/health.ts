@@ -1,5 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
-import { type FlotillaAdmin, groupsOf, type NodeReport } from '@flotilla/client/internal';
+import type { FlotillaAdmin, NodeReport } from '@flotilla/client/internal';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isMissingPermission, parseHttpAddress, printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
@@ -7,12 +6,9 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { withAdmin } from '../cli/connection.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { clusterHealth, type ClusterHealth, failures, needsSecondLook } from '@flotilla/node/internal/health';
+import { clusterHealth, type ClusterHealth, failures } from '@flotilla/node/internal/health';
 import type { ServerStatus } from '@flotilla/node/internal/server';
 import { json, line, toned } from '../output/print.js';
-
-/** A voter that takes longer than this to get a committed entry is behind (ms). */
-const SECOND_LOOK_MS = 1_000;
 
 interface HealthOptions extends ConnectionOptions {
   readonly http?: string;
@@ -73,7 +69,7 @@ function print({ servers, cluster }: Findings): void {
 async function askEndpoints(
   admin: FlotillaAdmin,
   endpoints: readonly string[],
-  { timeoutMs, strict }: HealthOptions,
+  { timeoutMs }: HealthOptions,
 ): Promise<Findings> {
   const servers = await Promise.all(endpoints.map((endpoint) => healthAt(admin, endpoint, timeoutMs)));
   let answers = await admin.statuses();
@@ -81,11 +77,7 @@ async function askEndpoints(
   if (clusterHealth(answers).state === 'unavailable' && servers.every(({ healthy }) => healthy)) {
     answers = await admin.statuses({ timeoutMs });
   }
-  const cluster = clusterHealth(answers);
-  if (strict !== true || cluster.state !== 'healthy' || !needsSecondLook(groupsOf(answers)))
-    return { servers, cluster };
-  await delay(SECOND_LOOK_MS);
-  return { servers, cluster: clusterHealth(await admin.statuses(), answers) };
+  return { servers, cluster: clusterHealth(answers) };
 }
 
 async function askOverHttp(address: string, timeoutMs: number): Promise<Findings> {

@@ -112,7 +112,7 @@ async function checkExists(client: FlotillaClient, name: string): Promise<void> 
   throw new NotFound(`the keyspace ${JSON.stringify(name)} does not exist; nothing was exported`);
 }
 
-/** A hint must not keep an export from running on older servers, or while another group is down. */
+/** A hint must not keep an export from running while another group is down. */
 async function namedKeyspaces(client: FlotillaClient): Promise<string[]> {
   return await keyspaceNames(client, { timeoutMs: HINT_MS }).catch(() => []);
 }

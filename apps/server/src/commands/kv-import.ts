@@ -18,7 +18,6 @@ const STDIN_PATH = /^(-|\/dev\/stdin)$/;
 const WHY_WITHOUT_HOLDS: Readonly<Record<NonNullable<ImportCounts['withoutHolds']>, string>> = {
   quota: 'the quota had no space for that',
   token: 'the token does not allow that',
-  release: 'the cluster is below level 8',
 };
 
 /** `flotilla kv import [FILE]`: writes the keys of an export, of hand-written lines, or of etcd. */

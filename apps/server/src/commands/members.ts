@@ -189,9 +189,7 @@ async function revocationsOf({ admin }: FlotillaClient): Promise<(pin: string) =
     const { revoked } = await admin.certificates.list();
     return (pin) => (revoked.includes(pin) ? 'it is revoked' : notRevoked);
   } catch (error) {
-    const { code, message } = toFlotillaError(error);
-    // A server before 0.3.0 revokes nothing.
-    if (code === 'IncompatibleVersion') return () => notRevoked;
+    const { message } = toFlotillaError(error);
     return () => `whether it is revoked is not known (${message}): see flotilla cert revoked`;
   }
 }

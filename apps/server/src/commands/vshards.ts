@@ -51,8 +51,6 @@ export function vshardsCommand(): Command {
         ['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'MEMORY', ...(hasFiles ? ['FILES'] : [])],
         vshards.map((figure) => row(figure, hasFiles)),
       );
-      if (all.some(({ keys, fileBytes }) => keys !== null && fileBytes === null))
-        warn('the figures lack the files of some groups, since their servers run a release before 0.10');
       for (const { server, reason } of missing) warn(`the figures lack ${server}: ${reason}`);
     });
 }

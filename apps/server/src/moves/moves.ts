@@ -2,7 +2,7 @@ import { sum } from '@flotilla/bytes/internal';
 import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client/internal';
 import { latestReport, reportsOf } from '@flotilla/node/internal/health';
 
-/** The latest report among the nodes that report moves; those of earlier releases do not. */
+/** The latest report among the nodes that report moves. */
 export function newestReport(answers: readonly NodeAnswer[]): NodeReport | undefined {
   return latestReport(reportsOf(answers).filter(({ moves }) => moves !== undefined));
 }

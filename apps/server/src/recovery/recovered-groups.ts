@@ -26,6 +26,6 @@ export async function groupsIn(dataFolder: string, catalog: Catalog): Promise<Re
     own: (group: number) => join(dataFolder, 'machines', `group-${group}`),
     empty: () => disk.removeFolder(copy).then(() => copy),
   };
-  keepTenantsForRecovery(groups, disk, kind === 'tenants');
+  keepTenantsForRecovery(groups, disk);
   return { groups, folders, [Symbol.asyncDispose]: () => disk.removeFolder(copy) };
 }

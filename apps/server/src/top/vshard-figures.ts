@@ -1,5 +1,5 @@
 import { type FlotillaClient, groupsOf, type NodeAnswer, type VshardReport } from '@flotilla/client/internal';
-import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { tenantTotals, withoutRemoved } from '@flotilla/node/internal/health';
 import { delay, type Runtime } from '@flotilla/runtime';
 
@@ -16,7 +16,7 @@ export interface VshardFigure {
   readonly keys: number | null;
   /** In memory. */
   readonly bytes: number | null;
-  /** The size of the files of its tenants. Also null if the replica runs a release before 0.10. */
+  /** The size of the files of its tenants. Null if no replica told it. */
   readonly fileBytes: number | null;
 }
 
@@ -98,7 +98,5 @@ function increase(before: number, after: number): number {
 }
 
 function reasonOf(error: unknown): string {
-  return isFlotillaError(error, 'IncompatibleVersion')
-    ? 'it runs a release before 0.3.0'
-    : toFlotillaError(error).message;
+  return toFlotillaError(error).message;
 }

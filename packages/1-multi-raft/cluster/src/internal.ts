@@ -44,7 +44,6 @@ export {
   failNode,
   isolateKeyspace,
   peersOf,
-  raiseLevelNow,
   hasDatabases,
   recordBackup,
   recordDatabases,
@@ -77,7 +76,7 @@ export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js'
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';
 export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';
 export { Semaphore } from './host/async/task-queues.js';
-export { storedClusterLevel } from './control-plane/bootstrap/node-catalog.js';
-export type { ProgramNeeds } from './control-plane/node/program-checks.js';
+export { gateRefusal } from './control-plane/metadata/serving-gate.js';
+export type { ProgramNeeds } from './control-plane/node/program-needs.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

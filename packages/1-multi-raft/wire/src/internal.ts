@@ -13,7 +13,6 @@ export { opaqueFrameBody } from './frame/frame-kind.js';
 export { decodeHostHeartbeat } from './frame/host-heartbeat.js';
 export { ClientCapability, hasCapability } from './hello/client-capabilities.js';
 export { isLaterIncarnation, nextIncarnation } from './hello/cluster-lineage.js';
-export { FeatureLevel, MERGED_REQUESTS_LEVEL, ROLLOUTS_LEVEL } from './hello/feature-levels.js';
 export { CLUSTER_LEVEL_MAX, levelCapabilities, SERVING_LEVEL, understoodLevel } from './hello/hello.js';
 export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
 export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';

@@ -12,7 +12,7 @@ import {
   unexpectedResponse,
   unreachable,
 } from '@flotilla/errors/internal';
-import { GROUP_WIDE_VSHARD, LEVEL_3_COMMAND_VERSION } from '@flotilla/protocol/internal';
+import { GROUP_WIDE_VSHARD } from '@flotilla/protocol/internal';
 
 export { reasonOf };
 
@@ -63,20 +63,6 @@ export function noSuchGroup(group: number, groups: readonly number[]): FlotillaE
     `there is no group ${group}; the highest is ${groups.at(-1)}. A numbered keyspace lives in the group that its ` +
     "lowest 20 bits name. Use a named keyspace, whose group is chosen for you: client.keyspace('orders'), or --keyspace orders";
   return invalidArgument('keyspace', `there is no group ${group}`, { message });
-}
-
-/** A node has refused a command of a version that it does not know. */
-export function notUpgraded(
-  operation: string,
-  node: number,
-  cause: FlotillaError<'IncompatibleVersion'>,
-): FlotillaError {
-  // A node of this release names the one that holds the level back.
-  if (cause.details.ours === String(LEVEL_3_COMMAND_VERSION)) return cause;
-  const message =
-    `this ${operation} needs cluster level 3, as expiry, numbers, named keyspaces and writes under a lock do, ` +
-    `and node ${node} runs an older release. Upgrade all nodes; nothing was done`;
-  return new FlotillaError('IncompatibleVersion', { message, details: cause.details, cause });
 }
 
 export function noReplica(group: number): FlotillaError {

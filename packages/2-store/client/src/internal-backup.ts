@@ -6,7 +6,6 @@ export { momentLost, MomentSource } from './backup/moment-source.js';
 export { newestAccess } from './backup/newest-access.js';
 export {
   type GroupWithTenants,
-  hasLevel,
   headOf,
   isUpkeepKey,
   statusesOf,

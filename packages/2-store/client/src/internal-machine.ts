@@ -8,7 +8,7 @@ export { followQuery } from './machine/followed-query.js';
 export { fetchPairs, type Pairs, READS_APPENDS, stateDecoder, type StateReader } from './machine/instance-reader.js';
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';
 export { listInstances, showInstance } from './machine/listing.js';
-export { OPEN_TELEMETRY, traceIn, wasUnreadable, withTraceFallback } from './machine/open-telemetry.js';
+export { OPEN_TELEMETRY, traceIn } from './machine/open-telemetry.js';
 export { listWork, orderOf, WORK_STATES, retryOrDropBy } from './machine/work.js';
 export { sendCalls, standInFor } from './machine/send-calls.js';
 export { verdictNow } from './data/schema-verdict.js';

@@ -1,13 +1,23 @@
+import type { RangeAnswer, RangeOperation } from '@flotilla/protocol';
+import { levelCapabilities, SERVING_LEVEL } from '@flotilla/wire/internal';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import {
   type ClientMessage,
+  decodeCommand,
   decodeLaneRequest,
+  encodeAnswer,
   encodeClusterMap,
   encodeErrorReply,
   encodeJsonReply,
+  encodeMapChanges,
   encodeReply,
+  type GroupRead,
   type LaneRequest,
+  mergePages,
+  momentOf,
+  pairOrder,
   readClientFrame,
+  type ReadMessage,
   ServerFrameWriter,
   type WatchMessage,
 } from '@flotilla/protocol/internal';
@@ -36,6 +46,8 @@ export class FakeNode {
   /** The number of frames received. */
   frames = 0;
   clusterId = CLUSTER_ID;
+  /** The cluster level that it understands. */
+  level: number = SERVING_LEVEL;
   /** Its addresses in the cluster's topology. */
   advertised: readonly string[];
   readonly runtime: VirtualRuntime;
@@ -80,7 +92,7 @@ export class FakeNode {
       clusterEpoch: 1,
       hostEpoch: 1,
       addresses: this.advertised,
-      capabilities: [],
+      capabilities: levelCapabilities(this.level),
     });
   }
 
@@ -107,7 +119,10 @@ export class FakeNode {
   #lane(request: LaneRequest): Uint8Array {
     const given = this.lane?.(request);
     if (given !== undefined) return encodeJsonReply(given);
-    if (request.kind === 'map') return encodeReply(encodeClusterMap(this.cluster.map(this.id)));
+    if (request.kind === 'map') {
+      const map = this.cluster.map(this.id);
+      return encodeReply(request.known === undefined ? encodeClusterMap(map) : encodeMapChanges(map, request.known));
+    }
     return encodeErrorReply(new FlotillaError('Internal', { message: 'no script', details: { reason: 'no script' } }));
   }
 
@@ -141,6 +156,10 @@ export class FakeNode {
 
   #answer(message: Extract<ClientMessage, { kind: 'propose' | 'read' }>): (writer: ServerFrameWriter) => void {
     const { id } = message;
+    if (message.kind === 'read' && message.groups !== undefined) {
+      const answer = Uint8Array.from([0, ...this.#mergedRead(message, message.groups)]);
+      return (writer) => writer.answer(id, answer);
+    }
     const group = this.cluster.group(message.group);
     try {
       if (group.leader !== this.id && (message.kind === 'propose' || message.consistency === 'linearizable')) {
@@ -155,6 +174,22 @@ export class FakeNode {
     } catch (error) {
       return (writer) => writer.error(id, toFlotillaError(error));
     }
+  }
+
+  #mergedRead({ command: bytes, consistency }: ReadMessage, groups: readonly GroupRead[]): Uint8Array {
+    const command = decodeCommand(bytes);
+    const operation = command.operation as RangeOperation;
+    const pages: RangeAnswer[] = [];
+    const outcomes = groups.map((read) => {
+      const group = this.cluster.group(read.group);
+      if (group.leader !== this.id && consistency === 'linearizable')
+        return { state: 'refused', value: group.leader } as const;
+      const page = group.range({ ...operation, ...momentOf(read) });
+      pages.push(page);
+      return { state: page.count > 0 ? 'found' : 'empty', value: group.revision } as const;
+    });
+    const page = mergePages(pages, pairOrder(operation.sortTarget, operation.sortOrder), operation.limit || Infinity);
+    return encodeAnswer({ revision: 0, answer: { ...page, outcomes } });
   }
 
   /** The number of received messages of a kind. */

@@ -1,6 +1,14 @@
 import { compare, toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import type { Command, CommandAnswer, KeyValue, Operation, OperationAnswer, RangeOperation } from '@flotilla/protocol';
+import type {
+  Command,
+  CommandAnswer,
+  KeyValue,
+  Operation,
+  OperationAnswer,
+  RangeAnswer,
+  RangeOperation,
+} from '@flotilla/protocol';
 import { decodeCommand, encodeAnswer, encodeErrorAnswer } from '@flotilla/protocol/internal';
 import { decodeSessionEnvelope } from '@flotilla/wire';
 
@@ -119,7 +127,7 @@ export class FakeGroup {
         return { kind: 'deleteRange', deleted: gone.length, prevKvs: operation.prevKv ? gone : [] };
       }
       case 'range':
-        return this.#range(operation);
+        return this.range(operation);
       case 'txn':
         return {
           kind: 'txn',
@@ -129,7 +137,7 @@ export class FakeGroup {
     }
   }
 
-  #range(operation: RangeOperation): OperationAnswer {
+  range(operation: RangeOperation): RangeAnswer {
     if (operation.revision > this.revision) {
       throw new FlotillaError('FutureRevision', {
         message: 'not yet',

@@ -1,5 +1,5 @@
 import { utf8Encode, toHex } from '@flotilla/bytes';
-import { tokenExpired, unauthorized } from '@flotilla/errors/internal';
+import { notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import type { Grant, SubjectLimits } from '@flotilla/protocol';
 import { DEFAULT_SUBJECT_LIMITS, type VerifiedToken } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
@@ -238,8 +238,10 @@ test('a call waits for a rate that recovers in time; connecting and sessions use
 test('attempts that are turned away before they start use up no rate', () =>
   withTokens(async (world) => {
     const db = await world.connect(world.sign('ada', ALL, 600_000, { writesPerSecond: 1 }));
-    // The cluster has not reached level 3 yet.
-    for (const { node } of world.cluster.all) vi.spyOn(node, 'mayUse').mockReturnValue(false);
+    for (const { node } of world.cluster.all)
+      vi.spyOn(node, 'submit').mockImplementation((_group, _bytes, sink, slot) =>
+        sink.failed(slot, notReady('starting')),
+      );
     await expect(db.add('n', 1, { timeoutMs: 100 })).rejects.toThrow('the last attempt: NotReady');
   }));
 

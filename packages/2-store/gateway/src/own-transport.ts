@@ -4,7 +4,7 @@ import { connectionClosed, invalidArgument } from '@flotilla/errors/internal';
 import type { KvEndpoint } from '@flotilla/kv/endpoint';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import type { CloseReason, Connection, ConnectionEvents, RemoteIdentity, Transport } from '@flotilla/transport';
-import { encodeHello, FeatureLevel, levelCapabilities, WIRE_VERSIONS } from '@flotilla/wire/internal';
+import { encodeHello, levelCapabilities, SERVING_LEVEL, WIRE_VERSIONS } from '@flotilla/wire/internal';
 
 const RESOLVED = Promise.resolve();
 const NEVER = new AbortController().signal;
@@ -38,7 +38,7 @@ function helloOf({ clusterId, nodeId }: ClusterNode): Uint8Array {
     clusterEpoch: 0,
     hostEpoch: 0,
     addresses: [OWN_ADDRESS],
-    capabilities: levelCapabilities(FeatureLevel.mergedRequests),
+    capabilities: levelCapabilities(SERVING_LEVEL),
   });
 }
 

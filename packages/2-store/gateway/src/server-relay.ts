@@ -129,7 +129,7 @@ export class ServerRelay implements Relay, WatchHop {
     try {
       const { parts, caller } = coreOf(await this.#own.get(options)).services;
       const query = { name: 'range', consistency, options, commandFor: () => command };
-      return await readMerged(parts.view, caller, groups, query).merged;
+      return await readMerged(parts.view, caller, groups, query);
     } catch {
       // The client asks for some of these groups alone, and then learns the reason.
       return [];

@@ -7,7 +7,6 @@ export type UpstreamWay = Pick<NodeLink, 'unwatch' | 'requestProgress'>;
 
 /** The watches of one range in several groups of another server, which travel as one merged watch. */
 class UpstreamBundle implements LinkWatch, UpstreamWay {
-  readonly isMerged = true;
   readonly members = new Map<number, LinkWatch>();
   readonly #groups = new Map<LinkWatch, number>();
   readonly #link: NodeLink;

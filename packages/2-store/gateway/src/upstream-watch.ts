@@ -70,7 +70,7 @@ export class UpstreamWatch implements LinkWatch {
     const link = open === view.ownLink ? (view.leaderLink(group) ?? open) : open;
     if (link === undefined) return this.#end(hopFailed(view, group, 0, 'definite'));
     this.#route = { view, link };
-    if (this.#message.part !== undefined && (link.merges || !link.isOpen)) {
+    if (this.#message.part !== undefined) {
       this.#way = bundles.watch(link, rangeKeyOf(this.#message), group, this);
     } else {
       this.#way = link;

@@ -159,7 +159,6 @@ export class Api {
         input,
         body,
         lock,
-        level: this.#keys.level,
         databases: this.#databases,
         db: inScope(sender.client, { keyspace, guard: lock }),
       });

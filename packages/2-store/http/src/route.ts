@@ -1,6 +1,5 @@
 import { type KeySelector, type Keyspace, type Lock, roundedNumbersIn } from '@flotilla/client/internal';
 import { shown } from '@flotilla/errors/internal';
-import type { ClusterLevel } from '@flotilla/idempotency/internal';
 import type { ApiRequest, Reply } from './exchange.js';
 import { badRequest, unprocessable } from './refusals.js';
 import type { ServedDatabases } from './served-tenants.js';
@@ -21,7 +20,6 @@ export interface Call<Input = unknown, Body = unknown> {
   readonly db: Omit<Keyspace, 'admin'>;
   /** The lock that the request names. Every write of `db` depends on it. */
   readonly lock: Lock | undefined;
-  readonly level: ClusterLevel;
   /** Undefined unless the server is a member with databases. */
   readonly databases: ServedDatabases | undefined;
 }

@@ -1,7 +1,6 @@
 import { isFlotillaError, timedOut } from '@flotilla/errors/internal';
-import { DIRECTORY_KEYSPACE, FeatureLevel } from '@flotilla/protocol/internal';
+import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import type { ClusterLevel } from './cluster-level.js';
 import { type RecordAccess, type RecordName, StoredRecord } from './stored-record.js';
 
 /** How long a request waits for group 1 before it does without, in ms. */
@@ -10,20 +9,17 @@ const DEADLINE = { ms: PATIENCE_MS, expired: () => timedOut('asking group 1', PA
 
 /**
  * Each record has a copy in the directory, in group 1. The copy shows that a key was used for a request in another
- * group, or before a split, and release 0.3 knows no other record. Requests go on without it while group 1 is down or
- * full.
+ * group, or before a split. Requests go on without it while group 1 is down or full.
  */
 export class DirectoryCopies {
   readonly #access: RecordAccess;
-  readonly #level: ClusterLevel;
   readonly #runtime: Runtime;
   /** Until group 1 answers again, no request waits for it. */
   #isDown = false;
   #isRetrying = false;
 
-  constructor(access: RecordAccess, level: ClusterLevel, runtime: Runtime) {
+  constructor(access: RecordAccess, runtime: Runtime) {
     this.#access = access;
-    this.#level = level;
     this.#runtime = runtime;
   }
 
@@ -35,8 +31,6 @@ export class DirectoryCopies {
     try {
       return await withDeadline(this.#runtime, DEADLINE, () => result);
     } catch (error) {
-      // A server of release 0.3 may get the repeat.
-      if (!(await this.#level.isAtLeast(FeatureLevel.recordsInEveryGroup))) return result;
       return isFlotillaError(error, 'Timeout') ? this.#skip(copy) : undefined;
     }
   }

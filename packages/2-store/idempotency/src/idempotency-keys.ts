@@ -1,12 +1,11 @@
+import { quotedKeyRecords } from './migrations/quoted-records.js';
 import { type BasicCalls, type Caller, coreOf } from '@flotilla/client/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { ClusterLevel } from './cluster-level.js';
 import { digestOf } from './digests.js';
 import { DirectoryCopies } from './directory-copies.js';
 import { HomeGroups } from './home-group.js';
 import { KeyRecords } from './key-records.js';
-import { quotedKeyRecords, type Records, unquoted } from './quoted-key.js';
+import { type Records, unquoted } from './quoted-key.js';
 import type { RecordAccess } from './stored-record.js';
 
 /** A server's way to the records of idempotency keys. */
@@ -14,7 +13,6 @@ export class IdempotencyKeys implements RecordAccess {
   readonly client: BasicCalls;
   readonly caller: Caller;
   readonly homes: HomeGroups;
-  readonly level: ClusterLevel;
   readonly #copies: DirectoryCopies;
 
   /** @param client It has all rights */
@@ -23,8 +21,7 @@ export class IdempotencyKeys implements RecordAccess {
     this.client = client;
     this.caller = caller;
     this.homes = new HomeGroups(client, services.parts.view);
-    this.level = new ClusterLevel(client);
-    this.#copies = new DirectoryCopies(this, this.level, runtime);
+    this.#copies = new DirectoryCopies(this, runtime);
   }
 
   /** As `FlotillaClient.clusterId`. */
@@ -33,10 +30,9 @@ export class IdempotencyKeys implements RecordAccess {
   }
 
   /** @param owner Stands for the subject; undefined without a token */
-  async recordsOf(key: string, owner: string | undefined, home: number): Promise<Records> {
+  recordsOf(key: string, owner: string | undefined, home: number): Records {
     const named = (name: string): Records => new KeyRecords(this, this.#copies, { owner, key: digestOf(name) }, home);
     if (unquoted(key) === key) return named(key);
-    const isMixed = !(await this.level.isAtLeast(FeatureLevel.quotedIdempotencyKeys));
-    return quotedKeyRecords(named(unquoted(key)), named(key), isMixed);
+    return quotedKeyRecords(named(unquoted(key)), named(key));
   }
 }

@@ -4,4 +4,3 @@ export { digestOf, digestOfCall } from './digests.js';
 export { IdempotencyKeys } from './idempotency-keys.js';
 export { KeyedRequest } from './keyed-request.js';
 export type { KeyRecord } from './stored-record.js';
-export type { ClusterLevel } from './cluster-level.js';

@@ -3,7 +3,6 @@ import type { SessionClaim } from '@flotilla/client/internal';
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { isEndlessCall } from '@flotilla/machine-format/internal';
 import { onlyReads, type TokenGate } from '@flotilla/kv/internal/endpoint';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { digestOf } from './digests.js';
 import type { IdempotencyKeys } from './idempotency-keys.js';
 import { type Records, unquoted } from './quoted-key.js';
@@ -72,7 +71,7 @@ export class KeyedRequest {
 
   static async of(parts: RequestParts): Promise<KeyedRequest> {
     const { keys, gate, key, home } = parts;
-    return new KeyedRequest(parts, await keys.recordsOf(key, gate?.token.owner, home));
+    return new KeyedRequest(parts, keys.recordsOf(key, gate?.token.owner, home));
   }
 
   /** Resolves to the record of an earlier request. */
@@ -165,10 +164,9 @@ export class KeyedRequest {
     const both = digestOf(digestOf(unquoted(key)) + digests.request);
     // Sessions are counted by the first half of their ids. The subject's connections use the other half of `owner`.
     const session = gate === undefined ? both : gate.token.owner.slice(HALF_ID) + both.slice(HALF_ID);
-    const hasStamps = await keys.level.isAtLeast(FeatureLevel.sessionStamps);
-    const name = { clientId: fromHex(session), stamp: hasStamps ? 0 : undefined };
+    const name = { clientId: fromHex(session), stamp: 0 };
     const result = await keys.caller.register(keyspace, to, { ...name, ttlMs: SESSION_MS, isRepeat: false });
-    return { ...digests, session, ...(hasStamps && { stamp: new ByteReader(result).varint() }) };
+    return { ...digests, session, stamp: new ByteReader(result).varint() };
   }
 
   /** Takes note of whether there was an earlier request, and throws if that was another one. */

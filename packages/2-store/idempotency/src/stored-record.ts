@@ -16,7 +16,7 @@ export interface KeyRecord {
   readonly call?: string;
   /** The session that applies the request, if that is one command. */
   readonly session?: string;
-  /** The stamp of that session. Not below cluster level 6. */
+  /** The stamp of that session. Records from before release 0.6 have none. */
   readonly stamp?: number;
   /** How many of the session's first numbers were refused for a reason that may pass, and changed nothing. */
   readonly refused?: number;

@@ -3,7 +3,7 @@ export { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/protoc
 export { type BackupPart, type BackupParts, backupParts, readBackup } from './backup/backup-reader.js';
 export { type BackupContent, inspectBackup } from './backup/inspect-backup.js';
 export { RestoreFilter } from './backup/restore-filter.js';
-export { type GroupParts, restoredGroups, restoredLevel } from './backup/restored-groups.js';
+export { type GroupParts, restoredGroups } from './backup/restored-groups.js';
 export { type PairCount, restoredMemory, RestoredState } from './backup/restored-state.js';
 export { quotaBounds } from './quota/quota-bounds.js';
 export type { HostBackups } from './backup/host-backups.js';

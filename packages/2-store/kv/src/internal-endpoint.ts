@@ -29,7 +29,7 @@ export { extensibleOf, machineStatus } from './state-machine/kv-groups.js';
 export type { ClockReadings } from './expiry/key-clock.js';
 export { readWallClocks } from './endpoint/wall-clocks.js';
 export { growthRefusal } from './quota/storage-quota.js';
-export { belowLevel, groupNotFound, notLeader, storeFor } from './endpoint/refusals.js';
+export { groupNotFound, notLeader, storeFor } from './endpoint/refusals.js';
 
 // Configuring and measuring it in a process.
 export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';

@@ -66,7 +66,7 @@ async function restored(backup: Uint8Array, machine: KvStateMachine): Promise<vo
   async function* pairs() {
     for (let part = await next(); part?.kind === 'pairs'; part = await next()) yield part.pairs;
   }
-  await machine.restore(new RestoredState(group.revision, pairs()).snapshot().read());
+  await machine.restore(new RestoredState(group.revision, pairs(), 0, 0).snapshot().read());
 }
 
 /** All live keys with their numbers and values, as of a revision. */

@@ -266,9 +266,9 @@ test('the preamble and the blocks of a backup are written as in earlier releases
   const writer = new internal.BackupWriter();
   const blocks = [writer.head(head).subarray(0, 21), writer.group(1, 300), writer.groupEnd(), writer.end()];
   expect(blocks.map(toHex)).toEqual([
-    '464c4f544241434b0100000026b1f0dc011e040000',
-    '020300000001ac02d8a87dd4',
-    '0400000000210196e5',
-    '0500000000e00d996f',
+    '464c4f544241434b020000001f38d2be011e040000',
+    '020300000001ac023355c77b',
+    '040000000031f533b3',
+    '05000000002ab23fa4',
   ]);
 });

@@ -13,7 +13,7 @@ import { RawClient } from './raw-client.js';
 
 export const TTL_MS = 5_000;
 export const KEY = new Uint8Array([1]);
-export const bare = (command: Uint8Array): Uint8Array => encodeSessionEnvelope({ kind: 'bare', command });
+const bare = (command: Uint8Array): Uint8Array => encodeSessionEnvelope({ kind: 'bare', command });
 
 /** Three nodes of which one leads group 1, and a client that asks that one. */
 export class LeaseWorld {

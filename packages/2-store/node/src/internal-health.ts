@@ -14,7 +14,7 @@ export {
 } from './health/known-nodes.js';
 export { releaseOf } from './health/node-problems.js';
 export { groupList, numberRanges, type Problem, type ProblemKind, timeText } from './health/problem.js';
-export { needsSecondLook, type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
+export { type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
 export { endangeredGroups, groupsLeftWithoutRelease } from './health/stop-check.js';
 export { type BackupStanding, backupStanding } from './health/backup-problems.js';
 export { blockedGroupProblems } from './health/rollout-problems.js';

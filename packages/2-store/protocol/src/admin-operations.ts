@@ -188,7 +188,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** A cordon that ends by itself. Since 0.8.0: an earlier server would ignore a further field of `membersCordon`. */
+  /** A cordon that ends by itself.  */
   readonly membersCordonFor: Operation<{ node: number; durationMs: number }, void> = {
     action: 'cordoning a member for a time',
     role: 'admin',
@@ -285,7 +285,7 @@ export class AdminOperations {
     args: { id: ID, groups: GROUPS_AT_MOMENT },
   };
 
-  /** Records that a backup is complete, for the metric. Below cluster level 6 it does nothing. */
+  /** Records that a backup is complete, for the metric.  */
   readonly backupRecord: Operation<object, void> = {
     action: 'recording a backup',
     role: 'read-only',

@@ -127,7 +127,7 @@ export interface TakenPoint {
 /** A failure travels as a result, since a client would take an error of the store for one of the server, and retry. */
 export type PointAnswer =
   | { readonly point: TakenPoint }
-  | { readonly failure: 'no-backups' | 'store' | 'cluster' | 'old-writer'; readonly reason: string };
+  | { readonly failure: 'no-backups' | 'store' | 'cluster'; readonly reason: string };
 
 /** The result or the plan of a repair. Both lists are empty if every group has a majority. */
 export interface RepairReport {
@@ -162,7 +162,7 @@ export interface StoreReport {
   readonly historyVersions: number;
   /** Bytes in memory; an estimate. */
   readonly bytes: number;
-  /** The size of the files of its tenants. Missing on a server without databases, and before 0.10.0. */
+  /** The size of the files of its tenants. Missing on a server without databases. */
   readonly fileBytes?: number;
   readonly watchers: number;
 }
@@ -176,6 +176,6 @@ export interface VshardReport {
   readonly keys: number;
   /** Memory of those keys and their values, in bytes, without history; an estimate. */
   readonly bytes: number;
-  /** The size of the files of its tenants. Missing if it has none or its group was not asked for, and before 0.10.0. */
+  /** The size of the files of its tenants. Missing if it has none or its group was not asked for. */
   readonly fileBytes?: number;
 }

@@ -25,13 +25,11 @@ import { QUALIFIED_KEY } from './qualified-keys.js';
  * docs/internals/disk-format.md.
  */
 
-/** The version that release 0.2 reads. It cannot hold keys that expire. */
-export const FIRST_BACKUP_VERSION = 1;
-/** The version that releases 0.3 to 0.6 read. It cannot say where keyspaces have moved. */
+/** Version 1, which release 0.2 wrote, has no keys that expire. This one cannot say where keyspaces have moved. */
 export const EXPIRY_BACKUP_VERSION = 2;
-/** The version that release 0.7 reads. It cannot hold tenants. */
+/** This version cannot hold tenants. */
 export const KEYSPACES_BACKUP_VERSION = 3;
-/** The version that release 0.8 reads. Only a cluster with tenants gets it, or a later one. */
+/** The version that release 0.8 wrote for a cluster with tenants. */
 export const TENANTS_BACKUP_VERSION = 4;
 /**
  * The highest version that this build reads. Its tenants may be of named databases, and their pages lack their runs of
@@ -120,7 +118,7 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = /* @__PUR
  */
 export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment' | 'tenants';
 
-/** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty, and do not read it. */
+/** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty. */
 export const GROUP_END: Codec<Exactness> = /* @__PURE__ */ oneOf('exactness', [
   'older-program',
   'exact',

@@ -7,7 +7,6 @@ import {
   encodePreamble,
   type Exactness,
   EXPIRY_BACKUP_VERSION,
-  FIRST_BACKUP_VERSION,
   GROUP_END,
   GROUP_START,
   HEAD,
@@ -15,7 +14,6 @@ import {
   preambleChecksum,
   PACKED_PAGES,
   TENANT_BLOCK,
-  TENANTS_BACKUP_VERSION,
   type TenantBlock,
 } from './backup-format.js';
 
@@ -31,17 +29,8 @@ export interface BackupMark {
  * the backup. It keeps only the running checksum.
  */
 export class BackupWriter {
-  /** Whether pairs may expire. Release 0.2 cannot read such a backup. */
-  readonly withExpiry: boolean;
   #length = 0;
   #checksum = 0;
-  readonly #packsPages: boolean;
-
-  /** @param packsPages Whether it leaves out runs of zeros, which release 0.8 cannot read */
-  constructor(withExpiry: boolean = false, packsPages: boolean = false) {
-    this.withExpiry = withExpiry;
-    this.#packsPages = packsPages;
-  }
 
   /** The current position, for `rewind`. */
   get mark(): BackupMark {
@@ -57,10 +46,8 @@ export class BackupWriter {
   /** A second head makes readers drop all that came before it. */
   head(head: BackupHead): Uint8Array {
     if (this.#length > 0) return this.#block(BlockKind.Cluster, encode(HEAD, head));
-    const lowest = this.withExpiry ? EXPIRY_BACKUP_VERSION : FIRST_BACKUP_VERSION;
-    const ofKeys = head.keyspaces === undefined ? lowest : KEYSPACES_BACKUP_VERSION;
-    const ofTenants = this.#packsPages ? BACKUP_VERSION : TENANTS_BACKUP_VERSION;
-    const preamble = encodePreamble(head.hasTenants === true ? ofTenants : ofKeys);
+    const ofKeys = head.keyspaces === undefined ? EXPIRY_BACKUP_VERSION : KEYSPACES_BACKUP_VERSION;
+    const preamble = encodePreamble(head.hasTenants === true ? BACKUP_VERSION : ofKeys);
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
     return concat([preamble, this.#block(BlockKind.Cluster, encode(HEAD, head))]);
@@ -77,8 +64,7 @@ export class BackupWriter {
   }
 
   tenant(block: TenantBlock): Uint8Array {
-    if (block.kind === 'pages' && this.#packsPages)
-      return this.#block(BlockKind.PackedPages, encode(PACKED_PAGES, block));
+    if (block.kind === 'pages') return this.#block(BlockKind.PackedPages, encode(PACKED_PAGES, block));
     return this.#block(BlockKind.Tenant, encode(TENANT_BLOCK, block));
   }
 
@@ -86,7 +72,7 @@ export class BackupWriter {
     return this.#block(BlockKind.GroupEnd, exactness && encode(GROUP_END, exactness));
   }
 
-  /** @param access - The token keys and revocations, as group 0 encodes them. Releases before 0.4 skip them */
+  /** @param access - The token keys and revocations, as group 0 encodes them.  */
   end(access?: Uint8Array): Uint8Array {
     return this.#block(BlockKind.End, access);
   }
@@ -101,10 +87,4 @@ export class BackupWriter {
     this.#length += writer.length;
     return writer.take();
   }
-}
-
-/** The argument of `BackupWriter.end` for a cluster without token keys and revocations. */
-export function emptyAccess(): Uint8Array {
-  // Three empty lists and the time 0. A client must not import the codec, which is code of a server.
-  return new Uint8Array(4);
 }

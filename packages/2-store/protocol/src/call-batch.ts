@@ -9,7 +9,7 @@ import { traceHeadersOf, traceOf } from './trace-context.js';
 export interface Call {
   readonly name: string;
   readonly args: Uint8Array;
-  /** The caller's W3C trace context, from `traceOf`. Release 0.5 refuses a batch with one as malformed. */
+  /** The caller's W3C trace context, from `traceOf`.  */
   readonly trace?: string | undefined;
 }
 
@@ -42,16 +42,14 @@ export interface Batch {
    * a trial: the leader runs it if the name is a command, and otherwise refuses it before the log.
    *
    * `change`, which members ask too, is a long poll: the query is answered once its result is another than `seen`.
-   * Release 0.4 refuses it as malformed.
    *
-   * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id. Release 0.5 refuses it
-   * too.
+   * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id.
    *
-   * Release 0.6 refuses the others. `index`: the signature of the index with the call's name. `found`: the query of an
+   *  `index`: the signature of the index with the call's name. `found`: the query of an
    * instance that a listing has found, with no outcome if it no longer would. `migrate`: an operator's order to migrate
    * all instances of the group.
    *
-   * `tenant`, from release 0.8, is an operator's order to read or replace the file of a tenant.
+   * `tenant` is an operator's order to read or replace the file of a tenant.
    */
   readonly question?: (typeof QUESTIONS)[number];
   /**
@@ -60,11 +58,11 @@ export interface Batch {
    */
   readonly seen?: string | undefined;
   /**
-   * For `found` and `change`, from release 0.8: the entries of a search. The query, or `STATE_CALL`, is answered only
+   * For `found` and `change`: the entries of a search. The query, or `STATE_CALL`, is answered only
    * while the instance has one of them.
    */
   readonly within?: Listing['within'] | undefined;
-  /** From cluster level 8: the calls of an effect. They are refused unless this is its present attempt. */
+  /** The calls of an effect. They are refused unless this is its present attempt. */
   readonly attempt?: AttemptName | undefined;
   /** The subject of the sender's token. The gate that checked the token writes it. */
   readonly caller?: string | undefined;

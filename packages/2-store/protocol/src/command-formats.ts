@@ -5,13 +5,10 @@ export const COMMAND_VERSION = 1;
  * the others apply. It must not receive such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
-/** Version of commands that need cluster level 3. The others keep their version, so that older nodes can apply them. */
+/** Each command is logged in the lowest version that has all its parts. A version is the cluster level that brought it. */
 export const LEVEL_3_COMMAND_VERSION = 3;
-/** Version of commands that need cluster level 4. */
 export const LEVEL_4_COMMAND_VERSION = 4;
-/** Version of commands that need cluster level 8. */
 export const LEVEL_8_COMMAND_VERSION = 8;
-/** Version of commands that need cluster level 9. */
 export const LEVEL_9_COMMAND_VERSION = 9;
 
 /** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */

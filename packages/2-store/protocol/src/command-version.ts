@@ -9,13 +9,6 @@ import {
 import { isNamedKeyspace } from './keyspace.js';
 import type { Command, Compare, Operation } from './operation.js';
 
-/** The `reason` of the NotReady error for a command that needs a higher level. Released clients compare it. */
-export function belowLevelReason(level: number): string {
-  return level === LEVEL_3_COMMAND_VERSION
-    ? 'expiry, numbers, named keyspaces and writes under a lock need cluster level 3'
-    : `this command needs cluster level ${level}`;
-}
-
 /** The lowest version that has all parts of a command. */
 export function versionOfCommand({ keyspace, operation, splits = 0, time, guard, owner, fullQuota }: Command): number {
   if ((time?.keyTimeMs ?? fullQuota) !== undefined) return Math.max(LEVEL_4_COMMAND_VERSION, versionOf(operation));
@@ -42,7 +35,7 @@ function versionOf(operation: Command['operation']): number {
     case 'range':
       return operation.withTtl === true ? LEVEL_3_COMMAND_VERSION : COMMAND_VERSION;
     case 'txn': {
-      const ofCompares = operation.compares.some(needsLevel3) ? LEVEL_3_COMMAND_VERSION : COMMAND_VERSION;
+      const ofCompares = operation.compares.some(isOfVersion3) ? LEVEL_3_COMMAND_VERSION : COMMAND_VERSION;
       return operation.failure.reduce(higherVersion, operation.success.reduce(higherVersion, ofCompares));
     }
     case 'deleteRange':
@@ -71,6 +64,6 @@ function higherVersion(version: number, operation: Operation): number {
   return Math.max(version, versionOf(operation));
 }
 
-function needsLevel3({ isNumeric, relation }: Compare): boolean {
+function isOfVersion3({ isNumeric, relation }: Compare): boolean {
   return isNumeric === true || relation === 'atLeast' || relation === 'atMost';
 }

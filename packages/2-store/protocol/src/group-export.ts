@@ -36,7 +36,7 @@ export interface ExportRequest {
   readonly withExpiry?: boolean;
 }
 
-/** The part of a group that an incremental backup asks for, from level 10 on. An empty end stands for the group's. */
+/** The part of a group that an incremental backup asks for. An empty end stands for the group's. */
 export type ExportPart =
   /** The pairs before this stored key. */
   | { readonly kind: 'pairs'; readonly end: Uint8Array }

@@ -1,5 +1,4 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { FeatureLevel } from '@flotilla/wire/internal';
 export { checkShape } from './admin-fields.js';
 export type { PointAnswer } from './admin-reports.js';
 export {
@@ -35,7 +34,7 @@ export {
   preambleChecksum,
 } from './backup-format.js';
 export { type BackupGroup, type BackupSummary, summaryOf } from './backup-summary.js';
-export { type BackupMark, BackupWriter, emptyAccess } from './backup-writer.js';
+export { type BackupMark, BackupWriter } from './backup-writer.js';
 export {
   ANY_VERSION,
   type AttemptName,
@@ -72,7 +71,6 @@ export {
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
 } from './command-formats.js';
-export { belowLevelReason } from './command-version.js';
 export { type Cursor, cursorScope, decodeCursor, encodeCursor, encodeShortCursor } from './cursor.js';
 export type { FullQuota } from './full-quota.js';
 export { decodeGreeting, encodeGreeting, isGreeting, RELAY_ANNOUNCEMENT_ID } from './greeting.js';

@@ -11,7 +11,7 @@ export interface LeaseGrantOperation {
   readonly lease: number;
   /** How long the lease lives without a keep-alive, in ms. */
   readonly ttlMs: number;
-  /** Keeps `ttlMs` from being rounded up. The leader sets it from cluster level 3 on. */
+  /** Keeps `ttlMs` from being rounded up. The leader sets it . */
   readonly isExact?: boolean;
   /** The lease only guards writes under a lock, and the lock's next holder may revoke it, whoever that is. */
   readonly isPermit?: boolean;
@@ -68,7 +68,7 @@ export interface LeaseListOperation {
 /** Answer to a grant. */
 export interface LeaseGrantAnswer {
   readonly kind: 'leaseGrant';
-  /** The granted time to live: the requested one, rounded up to three digits below cluster level 3. */
+  /** The granted time to live: the requested one, rounded up to three digits unless the grant `isExact`. */
   readonly ttlMs: number;
 }
 

@@ -1,4 +1,4 @@
-// Ranges that list instances of typed machines, from cluster level 8 (docs/internals/indexes.md).
+// Ranges that list instances of typed machines (docs/internals/indexes.md).
 import { entriesPrefix, INDEX_ROOT } from './index-keys.js';
 import type { Listing, RangeOperation } from './operation.js';
 import { SHARDED_KEYSPACE, toOneByteString } from './keyspace.js';

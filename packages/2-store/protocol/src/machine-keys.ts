@@ -4,7 +4,7 @@ import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, checkSize, type Rule } from '@flotilla/errors/internal';
 import { RESERVED_PREFIX } from './reserved-keys.js';
 
-/** The machine of `replicate({ machine })`. Its keys have no name, as in release 0.3: `_machine/{KEY}`. */
+/** The machine of `replicate({ machine })`. Its keys have no name: `_machine/{KEY}`. */
 export const DEFAULT_MACHINE = 'default';
 
 export const MACHINE_NAME_PATTERN: RegExp = /^[A-Za-z][A-Za-z0-9_-]{0,63}$/;
@@ -16,7 +16,7 @@ export const MACHINE_NAME: Rule = {
 /** After the key of a head, it ends the keys that hold the state. Replies to other callers and timers come later. */
 export const STATE_END = '/q';
 
-/** Marks an instance whose state a client has put. Followers see it, since it is below `STATE_END`. From level 8. */
+/** Marks an instance whose state a client has put. Followers see it, since it is below `STATE_END`.  */
 export const IMPORTED_SUFFIX = '/imported';
 
 /** After `mailboxOf`, they begin the keys of effects, of receipts, and of the holds of imports. */

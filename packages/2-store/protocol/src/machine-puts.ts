@@ -6,10 +6,10 @@ import { reservedKindOf } from './reserved-keys.js';
  * The command with its puts to the keys of machines marked, so that they keep searches whole; undefined if it has none.
  * The leader marks them, so entries without the mark replay as they did.
  */
-export function keepingSearchesWhole(command: Command, keepsMarks: boolean = false): Command | undefined {
+export function keepingSearchesWhole(command: Command): Command | undefined {
   const { keyspace, operation } = command;
   if (keyspace !== SHARDED_KEYSPACE || (operation.kind !== 'put' && operation.kind !== 'txn')) return undefined;
-  return putsToMachine(operation) ? { ...command, operation: marked(operation, keepsMarks) } : undefined;
+  return putsToMachine(operation) ? { ...command, operation: marked(operation) } : undefined;
 }
 
 const UNDERSCORE = 0x5f;
@@ -24,10 +24,10 @@ function putsToMachine(operation: Operation): boolean {
   );
 }
 
-function marked(operation: Operation, keepsMarks: boolean): Operation {
+function marked(operation: Operation): Operation {
   if (operation.kind === 'put' && putsToMachine(operation))
-    return { ...operation, isOfMachine: true, ...(keepsMarks && { keepsMarks }) };
+    return { ...operation, isOfMachine: true, keepsMarks: true };
   if (operation.kind !== 'txn') return operation;
-  const all = (operations: readonly Operation[]): Operation[] => operations.map((each) => marked(each, keepsMarks));
+  const all = (operations: readonly Operation[]): Operation[] => operations.map(marked);
   return { ...operation, success: all(operation.success), failure: all(operation.failure) };
 }

@@ -1,4 +1,4 @@
-// A client says which map it has, and gets only the parts that differ. It needs a server of release 0.7.
+// A client says which map it has, and gets only the parts that differ.
 import { crc32c } from '@flotilla/bytes';
 import { type Codec, decode, encode, merge, optionalFields, struct, u32, varint } from '@flotilla/bytes/internal';
 import { type ClusterMap, MAP_PARTS } from './cluster-map.js';

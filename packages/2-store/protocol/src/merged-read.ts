@@ -1,4 +1,4 @@
-// One read of a range for many groups, which a server answers with one merged page. It needs release 0.7.
+// One read of a range for many groups, which a server answers with one merged page.
 import { type Codec, compare, flag, list, oneOf, refine, struct, varint } from '@flotilla/bytes/internal';
 import type { GroupOutcome, KeyValue, RangeAnswer, SortOrder, SortTarget } from './operation.js';
 

@@ -59,7 +59,7 @@ export interface RangeOperation extends KeyRange {
   readonly listing?: Listing;
 }
 
-/** Makes a range one of the reads behind `list` and `find`. It needs cluster level 8. */
+/** Makes a range one of the reads behind `list` and `find`.  */
 export interface Listing {
   /**
    * `instances`: one key for each instance, which sorts as its own key does; the range is of such keys. `entries`: the
@@ -87,9 +87,9 @@ export interface PutOperation extends Expiry {
   readonly value: Uint8Array;
   /** Attaches the key to a lease; 0: to none, and detaches it from any. */
   readonly lease: number;
-  /** Set by the leader from cluster level 8: the key belongs to a typed machine, whose indexes must follow it. */
+  /** Set by the leader: the key belongs to a typed machine, whose indexes must follow it. */
   readonly isOfMachine?: boolean;
-  /** Set with it from cluster level 9: searches go on while the leader indexes the instance. */
+  /** Set with it: searches go on while the leader indexes the instance. */
   readonly keepsMarks?: boolean;
   /** Also returns the previous pair. */
   readonly prevKv: boolean;
@@ -207,7 +207,7 @@ export interface Command {
   readonly time?: {
     readonly term: number;
     readonly timeMs: number;
-    /** The time of keys, which have a clock of their own from cluster level 4 on. */
+    /** The time of keys, which have a clock of their own . */
     readonly keyTimeMs?: number | undefined;
   };
   /** Only the leader sets it, at a full quota. The command then fails with QuotaExceeded if it adds data. */

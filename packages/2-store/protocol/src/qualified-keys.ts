@@ -1,5 +1,5 @@
 // Two databases may each have a tenant `acme`. Below its API, Flotilla therefore names a tenant by a qualified key,
-// which also has the name of its database. For the database `default` it is the plain key, as release 0.8 stores it.
+// which also has the name of its database. For the database `default` it is the plain key.
 import { blob, type Codec, concat, convert, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from './machine-keys.js';
 

@@ -31,7 +31,7 @@ export interface KeyedCall {
   readonly idempotencyKey: string;
   readonly headKey: string;
   readonly call: Call;
-  /** For a tenant: the id of the release of the calling member. Servers of 0.8 ignore it. */
+  /** For a tenant: the id of the release of the calling member.  */
   readonly release?: number | undefined;
 }
 
@@ -80,7 +80,6 @@ export function encodeKeyspaceRequest(name: string, create: boolean): Uint8Array
   return tagged(Code.REQUEST_KEYSPACE, encode(KEYSPACE_REQUEST, { create, name }));
 }
 
-/** Release 0.6 replies with MalformedFrame. */
 export function encodeCallOnceRequest({ call, release = ANY_VERSION, ...names }: KeyedCall): Uint8Array {
   return tagged(
     Code.REQUEST_CALL_ONCE,
@@ -93,10 +92,7 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
   return tagged(Code.REQUEST_ADMIN, utf8Encode(JSON.stringify(request)));
 }
 
-/**
- * The bytes of a request for a page of a group. Nodes of the first release do not know it: they reply with
- * MalformedFrame. So do those of release 0.2, if it has `withExpiry`.
- */
+/** The bytes of a request for a page of a group. */
 export function encodeExportRequest(request: PartRequest): Uint8Array {
   const kind = request.withExpiry === true ? Code.REQUEST_EXPORT_WITH_EXPIRY : Code.REQUEST_EXPORT;
   return tagged(kind, encode(EXPORT_REQUEST, request));

@@ -1,6 +1,6 @@
 // What operators have decided about the releases of a cluster's databases. It is JSON in the directory keyspace.
 
-/** The name of a database follows. Release 0.8 stores, copies and restores this key too, without reading it. */
+/** The name of a database follows.  */
 export const DEPLOY_RECORD_PREFIX = 'deploys/';
 export const ROLLOUT_KEY = 'rollout';
 

@@ -91,10 +91,12 @@ test('small commands that arrive together with a large one are applied once, and
 
 test('large commands that share a request each learn that they were not applied', () =>
   inVirtualTime(async ({ teams }) => {
+    // The first call of a name goes alone.
+    await teams.of('a').save('small');
     const first = teams.of('a').upload(10);
     const uploads = [1_000, 1_500, 2_000].map((timeoutMs) => teams.of('a', { timeoutMs }).save(large()));
     await Promise.all([first, ...uploads.map((each) => expect(each).rejects.toMatchObject({ outcome: 'definite' }))]);
-    expect(await teams.of('a').count()).toBe(2);
+    expect(await teams.of('a').count()).toBe(3);
   }));
 
 test('a timer that writes much runs once bytes are spare', () =>

@@ -1,13 +1,13 @@
 // What a caller sends to the leader, and what it gets back.
 import { blob, decode, list, union, utf8, varint } from '@flotilla/bytes/internal';
-import { checkSize, type FlotillaError, isFlotillaError, malformed, notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, malformed, notReady } from '@flotilla/errors/internal';
 import { type Call, encodeWith } from '@flotilla/protocol/internal';
 import { encodeForMember, encodeValue } from './values/value-codec.js';
 import { ARGUMENTS_LIMIT } from './values/value-limits.js';
 
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
- * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a
+ * the member lacks the query, or that commands run in that version. `bare` is the outcome of a
  * single call. `change` answers that question: its `outcome` is empty if the follower has it already. `delta`
  * answers it with what differs from the last outcome, if `seen` ended with `TAKES_DELTAS`.
  */
@@ -21,7 +21,7 @@ export type Reply =
 /** A leader answers the question `change` after about this long, even if the result is the same (ms). */
 export const LONG_POLL_MS = 15_000;
 
-/** Leaders before release 0.8 ignore it. */
+/** Ends the `seen` of a follower that can apply a `delta`. */
 export const TAKES_DELTAS = ' d';
 
 /** The first byte of an outcome is below it. */
@@ -36,10 +36,7 @@ const NOT_A_REPLY = /* @__PURE__ */ malformed('a reply');
 
 /** @throws {FlotillaError} InvalidArgument, LimitExceeded */
 export function callOf(name: string, given: readonly unknown[]): Call {
-  const args = encodeForMember(given, 'arguments');
-  // Their tag counts too.
-  checkSize(ARGUMENTS_LIMIT.what, args.length, ARGUMENTS_LIMIT.bytesMax);
-  return { name, args };
+  return { name, args: encodeForMember(given, 'arguments') };
 }
 
 /** Like `callOf`, for a timer, whose arguments the clients of all releases read. */
@@ -56,16 +53,16 @@ export function decodeReply(bytes: Uint8Array): Reply {
   return (bytes[0] ?? 0) < FIRST_REPLY_TAG ? { kind: 'bare', outcome: bytes } : decode(REPLY, bytes, NOT_A_REPLY);
 }
 
-/** Asks the leader to remove the instance. No machine may have a command of this name, so release 0.4 refuses it. */
+/** Asks the leader to remove the instance. No machine may have a command of this name. */
 export const REMOVAL: Call = { name: 'then', args: /* @__PURE__ */ Uint8Array.of(0x80) };
 
 /** The answer to an entry that was not applied. The session keeps it, so the caller can safely send a new command. */
 export const STALE_REPLY: Reply = { kind: 'outcomes', outcomes: [] };
 
-/** Below cluster level 5, sessions store this text and callers compare it. So it is a format, and must never change. */
+/** Sessions store this text and callers compare it. So it is a format, and must never change. */
 const STALE = 'the command ran on a state that is not the present one';
 
-/** Stands for `STALE_REPLY` below cluster level 5. */
+/** Stands for `STALE_REPLY` in an entry without `repliesIfStale`. */
 export function staleRun(): FlotillaError {
   return notReady(STALE, { message: `${STALE}; nothing was changed` });
 }
@@ -90,7 +87,7 @@ export interface IndexAnswer {
   readonly signature: string | undefined;
   /** What keeps the answering member from building it in the group that was asked. */
   readonly obstacle: string | undefined;
-  /** From cluster level 8. Before, the signature is that of the text of the answering member's function. */
+  /** Always set. A client of release 0.11 reads it. */
   readonly hasIndexVersions?: true;
   /** Whether the version may be complete in its side place, and not in the main one. */
   readonly hasSide?: boolean;

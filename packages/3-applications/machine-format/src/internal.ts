@@ -85,7 +85,7 @@ export {
   REPLACE,
   type Splice,
 } from './values/patch.js';
-export { checkFieldNames, checkState, type Path, StorableCheck, withoutHalfPairs } from './values/storable.js';
+export { checkFieldNames, checkState, type Path, StorableCheck } from './values/storable.js';
 export { asUser, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
 export { decodeValue, encodeChecked, encodeForMember, encodeValue } from './values/value-codec.js';
 export { type Fields, isContainer, isObject, kindOf, setField } from './values/value-kind.js';

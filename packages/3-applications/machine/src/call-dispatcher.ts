@@ -1,4 +1,4 @@
-import { type ClusterNode, peersOf } from '@flotilla/cluster/internal';
+import { type ClusterNode, gateRefusal, peersOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type {
@@ -9,14 +9,13 @@ import type {
   QueryRequest,
   RewriteBudget,
 } from '@flotilla/kv/internal/endpoint';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { DatabaseHandler } from './databases/tenant-route.js';
 import { addressOf } from './instance/instance-address.js';
-import { Level3Handler } from './legacy/level-3-handler.js';
-import { decodeAnyBatch } from './legacy/member-batch.js';
+import { Level3Replay } from './migrations/level-3-replay.js';
+import { decodeAnyBatch } from './migrations/member-batch.js';
 import type { MachinesByName } from './named-machines.js';
-import { applyChange, MachineHandler, TICK_MS, type TimerOptions } from './replica/machine-handler.js';
+import { applyChange, MachineHandler, type MemberNode, TICK_MS, type TimerOptions } from './replica/machine-handler.js';
 
 /** Gives each call and query of a node to the handler for the kind of its machine: typed machine or database. */
 export class CallDispatcher implements CallHandler {
@@ -24,27 +23,24 @@ export class CallDispatcher implements CallHandler {
   typed: MachineHandler | undefined;
   /** Set once the member keeps files. */
   databases: DatabaseHandler | undefined;
-  /** Takes the calls of typed machines only while the cluster has members of release 0.3. */
-  readonly level3: Level3Handler;
+  readonly level3: Level3Replay;
   readonly #machines: MachinesByName;
   readonly #groups: KvGroups;
   readonly #options: TimerOptions;
+  #member: MemberNode | undefined;
 
   constructor(machines: MachinesByName, groups: KvGroups, options: TimerOptions) {
     this.#machines = machines;
     this.#groups = groups;
     this.#options = options;
-    this.level3 = new Level3Handler(machines, groups, options);
+    this.level3 = new Level3Replay(machines, groups, options);
   }
 
   call(request: CallRequest): void {
     const [instance, batch] = [addressOf(request.operation.key), decodeAnyBatch(request.operation.body)];
     if (this.databases?.ownsCall(request, instance, batch) === true)
       return this.databases.call(request, instance, batch);
-    this.databases?.checkLevelForKeys();
-    const typed = this.#startedTyped();
-    if (this.level3.isInUse) this.level3.call(request, instance, batch);
-    else typed.call(request, instance, batch);
+    this.#startedTyped().call(request, instance, batch);
   }
 
   query(request: QueryRequest): void {
@@ -67,9 +63,11 @@ export class CallDispatcher implements CallHandler {
     };
     let timer = runtime.setTimer(0, tick);
     const unwatch = node.watchLifecycle(() => this.#tick(node, runtime));
-    // Timers and effects wait for this level. A tick runs user code, so it must not come while entries are applied.
+    this.level3.noteLevel(node);
+    // Timers and effects wait for the gate. A tick runs user code, so it must not come while entries are applied.
     const unwatchLevel = node.watchMetadata(() => {
-      if (!node.mayUse(FeatureLevel.machineChanges)) return;
+      this.level3.noteLevel(node);
+      if (gateRefusal(node) !== undefined) return;
       unwatchLevel();
       timer.cancel();
       timer = runtime.setTimer(0, tick);
@@ -78,7 +76,6 @@ export class CallDispatcher implements CallHandler {
       timer.cancel();
       unwatch();
       unwatchLevel();
-      this.level3.stop();
       this.typed?.stop();
     };
   }
@@ -92,13 +89,6 @@ export class CallDispatcher implements CallHandler {
     return this.databases?.isFollowed() === true || this.typed?.followed.polls.isInUse === true;
   }
 
-  awaitsLevel(): boolean {
-    return (
-      this.typed?.awaitsLevel() ??
-      [...this.#machines.values()].some(({ indexes = {} }) => Object.keys(indexes).length > 0)
-    );
-  }
-
   async dropOverwritten(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined> {
     return await this.typed?.dropOverwritten(group, budget, signal);
   }
@@ -110,20 +100,19 @@ export class CallDispatcher implements CallHandler {
   #tick(node: ClusterNode, runtime: Runtime): void {
     const peers = peersOf(node);
     if (peers === undefined) return;
-    if (this.typed === undefined) {
-      const [groups, machines] = [this.#groups, this.#machines];
-      const member = { node, peers, runtime, groups, machines, tenants: () => this.databases };
-      this.typed = new MachineHandler(member, this.level3.earlierLevel(node), this.#options);
-      this.level3.start(member, this.typed);
-    }
+    const [groups, machines] = [this.#groups, this.#machines];
+    this.#member ??= { node, peers, runtime, groups, machines, tenants: () => this.databases };
+    // Other members may pass the gate first, and ask this one about its code.
+    this.typed ??= new MachineHandler(this.#member, this.level3.legacyInstances(node), this.#options);
+    if (gateRefusal(node) !== undefined) return;
     this.typed.tick();
-    this.level3.tick();
+    this.level3.tick(this.#member, this.typed);
   }
 
   /** @throws {FlotillaError} NotReady */
   #startedTyped(): MachineHandler {
-    if (this.typed === undefined) throw notReady('this member is starting');
-    this.level3.checkUpgraded();
+    if (this.typed === undefined || this.#member === undefined) throw notReady('this member is starting');
+    this.level3.checkUpgraded(this.#member);
     return this.typed;
   }
 }

@@ -1,5 +1,5 @@
 // The formats of cluster level 4. Released bytes never change.
-import { type Codec, decode as decodeBy, toHex } from '@flotilla/bytes/internal';
+import { type Codec, decode as decodeBy, fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError, malformed } from '@flotilla/errors/internal';
 import { decodeBatch, encodeBatch, encodeWith, headKeyOf } from '@flotilla/protocol/internal';
 import {
@@ -27,7 +27,7 @@ import { expect, test } from 'vitest';
 import { Draft } from './draft/draft.js';
 import { decodeEntry, encodeEntry } from './instance/change-entry.js';
 import { ATTEMPT_STATUS, EFFECT_SLOTS, RECORD_ATTEMPT } from './outbox/effect-requests.js';
-import { FETCH_MESSAGES, OFFER_MESSAGES, OFFER_WITH_DETAILS } from './outbox/mail-requests.js';
+import { FETCH_MESSAGES, OFFER_MESSAGES } from './outbox/mail-requests.js';
 import { Outgoing } from './outbox/outgoing.js';
 import { decodeReceipt, encodeReceipt } from './outbox/receipt-format.js';
 import { ALL_MACHINES } from './replica/code-exchange.js';
@@ -107,15 +107,12 @@ const FORMATS: Format[] = [
     encodeWith((writer) => ALL_MACHINES.question.write(writer, facts), undefined),
     (bytes) => decodeBy(ALL_MACHINES.answer, bytes, malformed('machines')),
   ],
-  ['receipt', receipt, encodeReceipt(receipt), decodeReceipt],
-  formatOf('offer', OFFER_MESSAGES.question, { to: byte, from: byte, messages: [{ id: 'i', suffix: 's' }] }),
-  formatOf('delivery', OFFER_MESSAGES.answer, { refusals: [undefined, refusal], wait: 'w' }),
   formatOf('fetch', FETCH_MESSAGES.question, { to: byte, suffixes: ['s'] }),
   formatOf('list of fetched items', FETCH_MESSAGES.answer, [byte, undefined]),
   ['batch with a trace', traced, encodeBatch(traced), decodeBatch],
-  ['receipt with details', detailed, encodeReceipt(detailed, true), decodeReceipt],
-  formatOf('offer with details', OFFER_WITH_DETAILS.question, { to: byte, from: byte, messages: [], isFull: true }),
-  formatOf('delivery with details', OFFER_WITH_DETAILS.answer, { refusals: [detailed.refusal], wait: undefined }),
+  ['receipt with details', detailed, encodeReceipt(detailed), decodeReceipt],
+  formatOf('offer with details', OFFER_MESSAGES.question, { to: byte, from: byte, messages: [], isFull: true }),
+  formatOf('delivery with details', OFFER_MESSAGES.answer, { refusals: [detailed.refusal], wait: undefined }),
   formatOf('question to a runner', ATTEMPT_STATUS.question, effect),
   formatOf('report of a result', RECORD_ATTEMPT.question, {
     ...effect,
@@ -144,9 +141,6 @@ test('heads, entries, batches, replies, timers and lists of machines keep their 
       "reply to a long poll 1201730109",
       "timer 0161028101",
       "list of machines 01016d020101610002",
-      "receipt 0109017301016e016d",
-      "offer 010901090101690173",
-      "delivery 020001016e016d010177",
       "fetch 0109010173",
       "list of fetched items 0201010900",
       "batch with a trace 0300000400016301093b30302d31313131313131313131313131313131313131313131313131313131313131312d323232323232323232323232323232322d303120613d62",
@@ -224,3 +218,7 @@ test.each(FORMATS)(
     );
   },
 );
+
+test('a receipt of release 0.5 is read', () => {
+  expect(decodeReceipt(fromHex('0109017301016e016d'))).toEqual(receipt);
+});

@@ -1,7 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { checkMachine, checkStandIns, effectNamesOf, isMachine, versionsOf } from './define-machine.js';
 export { instancesOf } from './instances.js';
-export { groupsThatDeferCalls } from './legacy/logged-calls.js';
+export { groupsThatDeferCalls } from './migrations/logged-calls.js';
 export { memberChangesOf } from './member-changes.js';
 export { memberOf } from './member.js';
 export type { CallDispatcher } from './call-dispatcher.js';

@@ -1,17 +1,17 @@
 import { crc32c, utf8Encode } from '@flotilla/bytes';
 import type { AnyMachine } from '@flotilla/machine';
 
-/** Above the rank of the same machine in release 0.3.0, which cannot run the replicas of a later release. */
+/** Tabs of release 0.11 add it too. Without it, their code would always count as newer. */
 const RELEASE_RANK = 0.5;
 
-/** Tells which of two tabs has the newer code. Tabs of release 0.3.0 send only the rank. */
+/** Tells which of two tabs has the newer code.  */
 export interface CodeRank {
   /** Grows with the version, and within a version with the number of commands, queries and indexes. */
   readonly rank: number;
   /** Of the source text of these. */
-  readonly checksum?: number;
+  readonly checksum: number;
   /** When the tab began to use the code, in ms since 1970. */
-  readonly sinceMs?: number;
+  readonly sinceMs: number;
 }
 
 export function rankOf({ version, commands, queries, indexes = {} }: AnyMachine, sinceMs: number): CodeRank {
@@ -23,5 +23,5 @@ export function rankOf({ version, commands, queries, indexes = {} }: AnyMachine,
 /** Of two different machines with the same rank, as after an edit or a renaming, the one that came later is newer. */
 export function isNewer(one: CodeRank, other: CodeRank): boolean {
   if (one.rank !== other.rank) return one.rank > other.rank;
-  return one.checksum !== other.checksum && (one.sinceMs ?? 0) > (other.sinceMs ?? 0);
+  return one.checksum !== other.checksum && one.sinceMs > other.sinceMs;
 }

@@ -29,8 +29,6 @@ export interface SharedLocksOptions {
   readonly locks: readonly SharedLock[];
   /** The locks go to the tabs with the newest code. */
   readonly code: CodeRank;
-  /** A tab of release 0.3.0 has answered. It does not announce its work, and never rests. */
-  readonly onRestlessTab: () => void;
   readonly runtime: Runtime;
 }
 
@@ -75,8 +73,7 @@ class SharedLocks {
   /** A tab with older code loses its locks at once, before this tab's first call can reach it. */
   #heard(answer: Answer): void {
     this.#answers.push(answer);
-    const { locks, code, onRestlessTab } = this.#options;
-    if (answer.checksum === undefined) onRestlessTab();
+    const { locks, code } = this.#options;
     if (!isNewer(code, answer)) return;
     this.#steal(locks.filter(({ name }) => answer.held.includes(name) && !this.#held.has(name)));
   }

@@ -110,8 +110,7 @@ export class TabHost {
     if (running.aborted) return;
     const channel = `flotilla/${this.#name}/locks`;
     const locks = REPLICAS.map((replica) => this.#lockOf(replica));
-    const onRestlessTab = (): void => this.activity.stayAwake();
-    shareLocks({ channel, locks, code, onRestlessTab, runtime: this.activity.runtime }, running);
+    shareLocks({ channel, locks, code, runtime: this.activity.runtime }, running);
     // No earlier, or the client could reach replicas that are being destroyed.
     this.connection.start();
   }

@@ -61,7 +61,6 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   markSharedDisk(storage.catalog);
   const { groups, firstTimerMs } = storesOfMachines(machinesByName({ machine }), {
     runsTimers: activity !== undefined,
-    appendsText: false,
     client: options.client,
   });
   const replica = await startKvNode({

@@ -1,7 +1,13 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { damageEvent, hasDatabases, type MemberServices, reportEvent, servicesOf } from '@flotilla/cluster/internal';
+import {
+  damageEvent,
+  gateRefusal,
+  hasDatabases,
+  type MemberServices,
+  reportEvent,
+  servicesOf,
+} from '@flotilla/cluster/internal';
 import { addressOf } from '@flotilla/machine/internal';
-import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -32,8 +38,6 @@ export interface TenantOptions {
   readonly disk: TenantDisk;
   /** Those of its program, by name. There may be none. */
   readonly databases: ReadonlyMap<string, DatabaseOptions>;
-  /** See `FileHost`. */
-  readonly isOfTenantsAlone: boolean;
   /** See `FileKeeping`. */
   readonly markFolder: () => Promise<void>;
   /** For the check of this member's releases. Without it, all members must have the same ones. */
@@ -170,7 +174,7 @@ export class MemberTenants {
   async #keepUp(): Promise<void> {
     const { runtime, signal } = this.member;
     for (let round = 0; !signal.aborted; round++) {
-      const isWaiting = [...this.databases.keys()].some((name) => this.first.obstacleFor(name) !== undefined);
+      const isWaiting = this.databases.size > 0 && this.first.obstacle !== undefined;
       const pauseMs = isWaiting && round < STARTING_ROUNDS ? UPKEEP_MS.starting : UPKEEP_MS.usual;
       // After a failure, the next round tries again.
       await Promise.allSettled([this.#round(), delay(runtime, pauseMs, signal)]);
@@ -178,8 +182,9 @@ export class MemberTenants {
   }
 
   async #round(): Promise<void> {
+    if (gateRefusal(this.member.node) !== undefined) return;
     const [{ node, replicas }, databases] = [this.member, [...this.databases.values()]];
-    void this.first.advance([...this.databases.keys()].some((name) => name !== DEFAULT_MACHINE));
+    void this.first.advance();
     void this.#exchange.keepUp();
     this.followed.polls.tick();
     for (const { group, large } of replicas.all())

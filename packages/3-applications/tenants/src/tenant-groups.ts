@@ -31,16 +31,14 @@ export const TENANT_HISTORY = { versions: 256, bytes: 262_144 } as const;
 
 /** Gives each group that opens from now on a file for each tenant, beside its store. */
 export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantOptions): KeptTenants {
-  const { disk, databases, isOfTenantsAlone } = options;
+  const { disk, databases, markFolder } = options;
   const [replicas, stores] = [new Replicas(), extensibleOf(groups)];
   const dispatcher = dispatcherOf(groups);
   const handler = new TenantHandler(options, replicas, dispatcher);
   const host: FileHost = {
     disk,
-    isOfTenantsAlone,
     bases: replicas.bases,
-    // Until the cluster has level 9, release 0.8 must be able to open the folder again.
-    markFolder: isOfTenantsAlone ? () => Promise.resolve() : options.markFolder,
+    markFolder,
     pause: () => turn(runtime),
     released: (path) => databases.forEach(({ runner }) => runner.release(path)),
     changing: (key) => handler.started?.followed.changing(key),
@@ -69,8 +67,8 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
 }
 
 /** The same for a member that does not run. Applying a log needs none of its code. */
-export function keepTenantsForRecovery(groups: KvGroups, disk: TenantDisk, isOfTenantsAlone: boolean): void {
+export function keepTenantsForRecovery(groups: KvGroups, disk: TenantDisk): void {
   const [done, ignore] = [(): Promise<void> => Promise.resolve(), (): void => undefined];
-  const host = { disk, isOfTenantsAlone, markFolder: done, pause: done, released: ignore, changing: ignore };
+  const host = { disk, markFolder: done, pause: done, released: ignore, changing: ignore };
   extensibleOf(groups).wrapWith((keys) => new SessionStateMachine(new TenantMachine(keys, host)));
 }

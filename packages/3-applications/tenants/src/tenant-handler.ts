@@ -1,14 +1,7 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import type { ClusterNode, MissedReplica } from '@flotilla/cluster/internal';
-import { invalidArgument, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
-import {
-  belowLevel,
-  type CallRequest,
-  type FileHandler,
-  type FileUsage,
-  type MachinesReport,
-  type QueryRequest,
-} from '@flotilla/kv/internal/endpoint';
+import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import type { CallRequest, FileHandler, FileUsage, MachinesReport, QueryRequest } from '@flotilla/kv/internal/endpoint';
 import {
   type CallDispatcher,
   type DatabaseHandler,
@@ -17,16 +10,8 @@ import {
   type TenantQueue,
   TenantWork,
 } from '@flotilla/machine/internal';
-import { keysInTenants, REMOVAL, returned } from '@flotilla/machine-format/internal';
-import {
-  type Batch,
-  type Call,
-  type Command,
-  DIRECTORY_KEYSPACE,
-  FeatureLevel,
-  groupOfKeyspace,
-  upkeepKeyspace,
-} from '@flotilla/protocol/internal';
+import { REMOVAL, returned } from '@flotilla/machine-format/internal';
+import type { Batch, Call, Command } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { closeFiles } from './erasure/closing-files.js';
 import { eraseFullText } from './erasure/full-text-erasure.js';
@@ -101,7 +86,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
 
   queueOf({ group, store, address }: StoredInstance): TenantQueue {
     const { databases, first } = this.#tenants;
-    first.check(address.machine);
+    first.check();
     this.#dispatcher.typed?.machines.find(store, address);
     const key = checkTenantKey(address.userKey, address.machine);
     return (databases.get(address.machine) as ServedDatabase).accepted.queueOf({ group, key });
@@ -127,7 +112,7 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
       return void removal.then(request.answer, request.fail);
     }
     const database = this.#databaseFor(request, instance);
-    this.#tenants.first.check(instance.machine);
+    this.#tenants.first.check();
     database.requests.call(request, tenantAt(request, instance), batch);
   }
 
@@ -177,10 +162,8 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
 
   /** @throws {FlotillaError} if only another member can serve the request */
   #databaseFor(request: CallRequest | QueryRequest, instance: InstanceAddress): ServedDatabase {
-    const [{ group }, { machine }, { databases, member }] = [request, instance, this.#tenants];
+    const [{ group }, { machine }, { databases }] = [request, instance, this.#tenants];
     const own = databases.get(machine);
-    if (own !== undefined && !member.node.mayUse(FeatureLevel.tenants))
-      throw belowLevel(member.node, FeatureLevel.tenants);
     const table = this.#dispatcher.typed?.machines;
     // It refuses a program that has renamed the database `default`, which would seem to be empty.
     if (own !== undefined) return (table?.find(request.store(), instance), own);
@@ -215,17 +198,6 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
       ...databases.keys(),
       ...(this.#replicas.find(group)?.directory.databases ?? []),
     ]);
-    if (!isOwnWrite(command)) this.checkLevelForKeys();
-  }
-
-  /** Release 0.8 writes its stores whole at each checkpoint, and stops at the entry of a typed machine. */
-  checkLevelForKeys(): void {
-    if (!this.#options.isOfTenantsAlone || this.#tenants.member.node.mayUse(FeatureLevel.databases)) return;
-    const refusal = this.#dispatcher.typed?.level.demand(FeatureLevel.databases) ?? notReady('this member is starting');
-    if (!isFlotillaError(refusal, 'IncompatibleVersion')) throw refusal;
-    throw keysInTenants(
-      `a cluster of tenants has keys, locks and typed machines from cluster level ${FeatureLevel.databases}`,
-    );
   }
 
   keepFiles(moment: number, groups: readonly { readonly group: number; readonly revision: number }[]): void {
@@ -272,11 +244,4 @@ function asksForCopy({ question, calls }: Batch): boolean {
 /** @throws {FlotillaError} LimitExceeded */
 function tenantAt({ group }: CallRequest | QueryRequest, { userKey, machine }: InstanceAddress): TenantAddress {
   return { group, key: checkTenantKey(userKey, machine) };
-}
-
-/** Calls, compactions, and the records of idempotency keys and of deploys. */
-function isOwnWrite({ keyspace, operation: { kind } }: Command): boolean {
-  const group = groupOfKeyspace(keyspace);
-  const isOwnKeyspace = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
-  return kind === 'call' || kind === 'compact' || isOwnKeyspace;
 }

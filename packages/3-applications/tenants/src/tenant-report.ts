@@ -2,7 +2,7 @@
 import { peersOf, type ReadinessCheck } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE, FeatureLevel, shownReleaseId } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
 import type { ReleaseState } from './deploys/release-check.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
@@ -54,11 +54,9 @@ export function reportWithTenants(tenants: MemberTenants, report: MachinesReport
     ...each,
     instances: databases[each.machine]?.count ?? each.instances,
   }));
-  // The releases of a database are shown apart. Members of release 0.8 do not say that they have one.
-  const mayBeLacked = tenants.member.node.mayUse(FeatureLevel.databases);
+  // The releases of a database are shown apart.
   const differences = report.differences.filter(
-    ({ machine, variants }) =>
-      !names.includes(machine) || (mayBeLacked && variants.some(({ version }) => version === 0)),
+    ({ machine, variants }) => !names.includes(machine) || variants.some(({ version }) => version === 0),
   );
   return { ...report, totals, differences, tenants: reportOf(tenants, names), databases };
 }
@@ -81,7 +79,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
   const now = member.runtime.now();
   const slow = served.flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
   const shownRelease = served.find(({ deploys }) => deploys.state.kind !== 'accepted') ?? served[0];
-  const waitsFor = served.map((each) => first.obstacleFor(each.member.database)).find((each) => each !== undefined);
+  const waitsFor = served.length > 0 ? first.obstacle : undefined;
   const [largeGroups, { tightGroup }] = [largeGroupsAmong(led), space];
   return {
     count: total(({ directory }, name) => directory.countBelow(name, Infinity)),

@@ -28,7 +28,7 @@ import { instanceOf } from './leader/prepared-tenant.js';
 import type { QueriesOnCopies, QueryKind } from './leader/queries-on-copies.js';
 import type { TenantOperations } from './leader/tenant-operations.js';
 import type { Uploads } from './leader/uploads.js';
-import { BELOW_LEVEL, NOT_AN_ADMIN_REQUEST, ADMIN_WRITE } from './admin/admin-formats.js';
+import { NOT_AN_ADMIN_REQUEST, ADMIN_WRITE } from './admin/admin-formats.js';
 import { givenMigrationsOf } from './admin/pending-migrations.js';
 import { type DatabaseMember, groupOfInstance } from './tenant-member.js';
 
@@ -250,7 +250,6 @@ export class TenantRequests {
     const { id } = write;
     if (write.kind === 'upload') return reply(uploads.add(id, write.offset, write.bytes));
     const isRestore = write.kind === 'restore';
-    if (isRestore && !this.#parts.operations.work.mayRestore()) return reply(BELOW_LEVEL);
     const savedWork = isRestore ? uploads.read(write.workId, write.workSize, SAVED_WORK_BYTES_MAX) : undefined;
     const path = isRestore && savedWork === undefined ? undefined : uploads.take(id, write.size);
     if (path === undefined) {

@@ -2,7 +2,6 @@ import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/c
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { storesOfMachines } from '@flotilla/machine/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { TemporaryFolder, TemporaryMember } from '@flotilla/sqlite-engine/internal/temporary';
@@ -54,11 +53,9 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
     const opened = Promise.withResolvers<Gateway>();
     const client: Gateway['client'] = async (call) => (await opened.promise).client(call);
     const machines = storesOfMachines(byName, { ...forMachines, client });
-    const [{ groups, drain }, { runtime = systemRuntime, config }] = [machines, options];
+    const [{ groups, drain }, { runtime = systemRuntime }] = [machines, options];
     const folder = engine && (this.#folder ??= engine.createFolder());
-    // No node here runs release 0.8, so only a limit on the level calls for its formats.
-    const isOfTenantsAlone = (config.maxClusterLevel ?? Infinity) < FeatureLevel.databases;
-    const parts = { groups, runtime, databases, client, isOfTenantsAlone, markFolder: () => Promise.resolve() };
+    const parts = { groups, runtime, databases, client, markFolder: () => Promise.resolve() };
     const tenants = folder && (await engine.startMember(folder, parts));
     const storage =
       folder === undefined ? options.storage : { ...options.storage, machineFolders: folder.machineFolders };

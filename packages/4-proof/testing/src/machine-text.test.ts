@@ -1,8 +1,7 @@
-import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
 import { defineMachine } from '@flotilla/machine';
-import { callOf, decodeHead, settle } from '@flotilla/machine-format/internal';
+import { decodeHead } from '@flotilla/machine-format/internal';
 import { expect, test, vi } from 'vitest';
-import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
+import { allOf, withCluster } from '../test/machine-scene.js';
 import type { LocalCluster } from './index.js';
 
 const START = 'An answer that is long enough to be appended to. '.repeat(8);
@@ -57,29 +56,6 @@ test('a piece costs its size between members, and to the followers of a state an
     await Promise.all(cluster.names.map((name) => cluster.restart(name)));
     expect((await cluster.of('a').view()).text).toBe(seen[0]);
   }));
-
-test.each([
-  { size: 'small', length: 0 },
-  { size: 'large', length: 3_000_000 },
-])('a client of release 0.7 gets a $size state with appended text, and no further appends', ({ length }) =>
-  withCluster(
-    chat,
-    async ({ cluster }) => {
-      await cluster.of('a').attach(length);
-      for (const piece of [START, 'a', 'b']) await cluster.of('a').piece(piece);
-      expect(await hasAppends(cluster)).toBe(true);
-      const caller = new ClientCaller(callerPartsOf(cluster.client));
-      const answer = settle(await caller.query(HEAD, callOf('follow', [1]), {}, 'state'));
-      // It reads a large one from the keys.
-      if (length === 0) expect(answer).toMatchObject({ state: { text: `${START}ab` } });
-      else expect(await hasAppends(cluster)).toBe(false);
-      await cluster.of('a').piece('c');
-      expect(await hasAppends(cluster)).toBe(false);
-      expect((await firstOf(cluster.follow('a'))).text).toBe(`${START}abc`);
-    },
-    { nodes: 1 },
-  ),
-);
 
 test('half an emoji is stored, found and thrown', () =>
   withCluster(

@@ -8,7 +8,6 @@ import type { ManualMoves } from './admin/manual-moves.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { Peers } from './control/peers.js';
 import type { ClusterEvent } from './events/cluster-event.js';
-import { raiseLevelAtOnce } from './members/level-raising.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
 import { replicaHolders } from './metadata/databases-mark.js';
 import { retriesIn } from './node/key-calls.js';
@@ -100,15 +99,4 @@ export async function recordDatabases(node: ClusterNode, nodes: readonly number[
 /** Repeats calls on behalf of a node. */
 export function retriesOf(node: ClusterNode): Retries {
   return retriesIn(node.internals());
-}
-
-/**
- * Raises the cluster level without the usual wait, if this node leads group 0 and all members understand it. This is
- * for a program that cannot work below that level. Call it periodically: a failed attempt is not reported.
- */
-export function raiseLevelNow(node: ClusterNode, level: number): void {
-  const { config, member } = node.internals();
-  if (member?.control.metadata.acting !== true || node.mayUse(level)) return;
-  // The next call tries again.
-  raiseLevelAtOnce({ config, metadata: member.control.metadata, peers: member.peers }).catch(() => undefined);
 }

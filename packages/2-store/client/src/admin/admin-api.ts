@@ -142,8 +142,7 @@ export interface AdminClient {
    * acknowledged before the call. The default timeout is 10 minutes.
    *
    * @throws {FlotillaError} InvalidConfig if the cluster has no automatic backups; StorageFailed if the folder or the
-   * bucket does not take the point; NotReady if the cluster cannot give one; IncompatibleVersion if the writer
-   * runs 0.10
+   * bucket does not take the point; NotReady if the cluster cannot give one
    */
   backupNow(options?: CallOptions): Promise<TakenPoint>;
   /**
@@ -179,7 +178,7 @@ export interface AdminClient {
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
   /**
    * Requests by vShard at the node at one endpoint, and the sizes of the vShards of `groups` (default: none), for which
-   * the node walks all their keys. A node before 0.3.0 makes it reject with IncompatibleVersion.
+   * the node walks all their keys.
    */
   vshards(
     endpoint: string,

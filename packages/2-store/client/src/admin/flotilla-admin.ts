@@ -1,6 +1,5 @@
 import {
   FlotillaError,
-  incompatibleVersion,
   invalidArgument,
   invalidConfig,
   isFlotillaError,
@@ -173,7 +172,6 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     if ('point' in answer) return answer.point;
     const { failure, reason } = answer;
     if (failure === 'no-backups') throw invalidConfig('backups', reason, { message: reason });
-    if (failure === 'old-writer') throw incompatibleVersion('backupNow', 'an earlier release', reason);
     if (failure === 'cluster') throw notReady(reason);
     throw new FlotillaError('StorageFailed', {
       message: reason,

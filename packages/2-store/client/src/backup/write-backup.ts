@@ -1,4 +1,4 @@
-import { type FlotillaError, invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {
   type BackupGroup,
@@ -6,7 +6,6 @@ import {
   type BackupMark,
   type BackupSummary,
   BackupWriter,
-  FeatureLevel,
   groupOfKeyspace,
   isStoredMachineKey,
   keyspaceOfKey,
@@ -71,8 +70,6 @@ export interface WrittenBackup {
   readonly summary: BackupSummary;
   /** Addresses of the servers that a stale backup could not ask. They may have newer writes. */
   readonly unreachable: readonly string[];
-  /** Whether it holds the token keys and revocations. */
-  readonly hasAccess: boolean;
 }
 
 /** Writes the whole content of a cluster, one group after the other, in memory for one page. */
@@ -81,14 +78,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const isStale = consistency === 'stale';
   const time = Math.floor(runtime.wallClock());
   let source = await sourceOf(options, 0);
-  // Servers that can find a moment may reach a higher level at any time.
-  const writer = new BackupWriter(
-    source.exactness === 'exact' ||
-      hasTenants(source.answers) ||
-      source.answers.some((answer) => hasLevel(answer, FeatureLevel.keyExpiry)),
-    // Until then, the cluster may go back to release 0.8, which must be able to restore it.
-    source.answers.some((answer) => hasLevel(answer, FeatureLevel.packedPages)),
-  );
+  const writer = new BackupWriter();
   const [start, hadTenants] = [writer.mark, hasTenants(source.answers)];
   for (let lostMoments = 0, lostReplicas = 0; ;) {
     const { layout, answers, exactness } = source;
@@ -109,11 +99,9 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
         await output.write(writer.end(access));
         await output.publish?.();
         const isWhole = (summary.tenants?.damaged.length ?? 0) === 0;
-        if (isWhole && (exactness === 'exact' || exactness === 'tenants'))
-          await new Coordinators(options, answers).record();
+        if (isWhole && exactness === 'exact') await new Coordinators(options, answers).record();
         return {
           summary,
-          hasAccess: access !== undefined,
           unreachable: isStale ? silentEndpoints(answers).sort() : [],
         };
       }
@@ -146,12 +134,7 @@ async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promi
   }
   const answers = await statusesOf(options);
   const coordinators = new Coordinators(options, answers);
-  const found =
-    hasTenants(answers) && !answers.some((answer) => hasLevel(answer, FeatureLevel.databases))
-      ? 'tenants'
-      : lostMoments < LOST_MOMENTS_MAX
-        ? await coordinators.findMoment()
-        : 'no-moment';
+  const found = lostMoments < LOST_MOMENTS_MAX ? await coordinators.findMoment() : 'no-moment';
   if (typeof found === 'object') return new MomentSource(options, answers, coordinators, found);
   return {
     exactness: found,
@@ -186,10 +169,6 @@ function hasTenants(answers: readonly NodeAnswer[]): boolean {
   );
 }
 
-export function hasLevel(answer: NodeAnswer, level: number): boolean {
-  return answer.reachable && (answer.report.clusterLevel ?? 1) >= level;
-}
-
 export function headOf(
   { answers, layout }: Pick<BackupSource, 'answers' | 'layout'>,
   origin: Pick<BackupHead, 'clusterId' | 'time' | 'software'>,
@@ -222,8 +201,7 @@ async function writeGroups(
         await output.write(writer.group(group, revision));
         [summary, records, upkeepKeys] = [{ group, revision, keys: 0, bytes: 0 }, [], []];
       }
-      for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
-        if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
+      for (const { key, value } of readStoredPairs(pairs)) {
         if (value[0] === TENANT_HEAD_FORMAT && head.hasTenants === true && isStoredMachineKey(toOneByteString(key)))
           records.push({ key: new Uint8Array(key), value: new Uint8Array(value) });
         if (keepsUpkeepKeys && isUpkeepKey(key)) upkeepKeys.push(new Uint8Array(key));
@@ -268,10 +246,6 @@ async function rewind({ output }: WriteBackupOptions, writer: BackupWriter, mark
   if (output.cut === undefined) return;
   writer.rewind(mark);
   await output.cut(mark.length);
-}
-
-function upgradedMeanwhile(): FlotillaError {
-  return notReady('the cluster reached level 3 during the backup, whose format has no room for expiry. Run it again');
 }
 
 function replicationFactorOf(answers: readonly NodeAnswer[]): number {

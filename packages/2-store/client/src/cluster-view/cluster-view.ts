@@ -364,7 +364,7 @@ export class ClusterView {
    * Fetches one node's map, or what it has that is new. Rejects with NotReady if the node has not joined a cluster yet.
    */
   async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
-    const known = link.merges ? this.#map : undefined;
+    const known = link.isOpen ? this.#map : undefined;
     const request = known === undefined ? encodeMapRequest() : encodeMapChangesRequest(known);
     const reply = decodeReply(await this.#within(link, signal, ms, (inner) => link.request(request, inner, true)));
     return checked(link, known === undefined ? decodeClusterMap(reply) : applyMapChanges(reply, known));

@@ -22,7 +22,7 @@ export class HeardGenerations {
 
   learn({ generations }: ClusterMap): void {
     const atMs = this.#runtime.now();
-    // A server of an earlier release will not name any the next time either.
+    // A map without generations means that its server will not name any the next time either.
     this.#learnedAt = generations === undefined ? Infinity : atMs;
     for (const { group, generation } of generations ?? []) this.#heard.set(group, { generation, atMs });
   }
@@ -33,11 +33,6 @@ export class HeardGenerations {
     if (heard !== undefined && deadline - heard.atMs <= SESSION_GENERATION_MS) return heard.generation;
     if (this.#runtime.now() - this.#learnedAt >= REFRESH_MS) this.#refresh();
     return 0;
-  }
-
-  /** Whether any group has one, which shows that the cluster has reached level 5. */
-  get hasAny(): boolean {
-    return this.#heard.size > 0;
   }
 
   /** The group has refused to open a session in this generation. */

@@ -1,9 +1,16 @@
+import { incompatibleVersion } from '@flotilla/errors/internal';
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { decodeGreeting } from '@flotilla/protocol/internal';
 import type { Handshake } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
-import { ClientCapability, isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
+import {
+  ClientCapability,
+  isLaterIncarnation,
+  levelCapabilities,
+  SERVING_LEVEL,
+  understoodLevel,
+} from '@flotilla/wire/internal';
 
 /** A hello has at most 4 KiB. */
 const TOKEN_IN_HELLO_BYTES_MAX = 4_000;
@@ -31,7 +38,7 @@ export function clientHandshake(client: ClusterIdentity, isHop: boolean = false)
         clusterEpoch: 0,
         hostEpoch: 0,
         addresses: [],
-        // Level 2: this client follows splits.
+        // Servers of release 0.11 read this level and these bits.
         capabilities: [
           ...levelCapabilities(2),
           role |
@@ -41,7 +48,9 @@ export function clientHandshake(client: ClusterIdentity, isHop: boolean = false)
         ],
       }),
     verify: (bytes, remote) => {
-      const { clusterId, greeting } = decodeHello(bytes);
+      const hello = decodeHello(bytes);
+      if (understoodLevel(hello) < SERVING_LEVEL) throw serverTooOld(remote.address);
+      const { clusterId, greeting } = hello;
       // A malformed greeting fails the dial.
       if (greeting !== undefined) decodeGreeting(greeting);
       adoptCluster(client, clusterId, remote.address);
@@ -65,6 +74,12 @@ export function adoptCluster(client: ClusterIdentity, theirs: string | undefined
   if (theirs === undefined || theirs === clusterId) return;
   if (clusterId !== undefined && !isLaterIncarnation(theirs, clusterId)) throw wrongCluster(from, theirs, client);
   client.clusterId = theirs;
+}
+
+/** A hello names no release, so the level that the server understands stands for it. */
+function serverTooOld(address: string): FlotillaError {
+  const message = `${address} runs a release before 0.11, or has a maxClusterLevel below 11. Upgrade the servers first`;
+  return incompatibleVersion('release 0.11 or later', 'an earlier release', message);
 }
 
 function wrongCluster(address: string, theirs: string, { clusterId }: ClusterIdentity): FlotillaError<'WrongCluster'> {

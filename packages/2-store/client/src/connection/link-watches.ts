@@ -10,8 +10,6 @@ export interface LinkWatch {
   readonly mayRelay?: boolean;
   /** The link leads from a server's own client to that server, which forwards without announcing it. */
   readonly isOnOwnServer?: boolean;
-  /** It is of several groups, which a server before release 0.7 cannot serve. */
-  readonly isMerged?: boolean;
   /** The message that starts the watch under this id. */
   begin(id: number): WatchMessage;
   /** Called for each message of this watch. `watchEnded` without a group is the last one. */

@@ -1,9 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { connectionClosed, invalidArgument, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
 import { type ClientFrameWriter, readServerFrame, type ServerMessage } from '@flotilla/protocol';
 import { decodeGreeting, encodePing, isGreeting, RELAY_ANNOUNCEMENT_ID } from '@flotilla/protocol/internal';
 import type { CloseReason, Connection } from '@flotilla/transport';
-import { decodeHello, MERGED_REQUESTS_LEVEL, understoodLevel } from '@flotilla/wire/internal';
+import { decodeHello } from '@flotilla/wire/internal';
 import { noAnswer } from '../client-errors.js';
 import { type DialTarget, LinkDial } from './link-dial.js';
 import { LinkMonitor } from './link-monitor.js';
@@ -35,8 +35,6 @@ export class NodeLink {
   advertised: readonly string[] = [];
   /** The node of the present connection forwards what it cannot serve. */
   relays = false;
-  /** That node reads and watches many groups for one request, and sends only the changes of the map. */
-  merges = false;
   readonly #options: NodeLinkOptions;
   readonly #requests: RequestQueue;
   readonly #watches = new LinkWatches();
@@ -274,9 +272,7 @@ export class NodeLink {
   #adopt(connection: Connection): void {
     this.#connection = connection;
     this.#openedAt = this.#options.runtime.now();
-    const hello = decodeHello(connection.remoteHello);
-    const { nodeId, addresses, greeting } = hello;
-    this.merges = understoodLevel(hello) >= MERGED_REQUESTS_LEVEL;
+    const { nodeId, addresses, greeting } = decodeHello(connection.remoteHello);
     this.#greetedMap = undefined;
     if (greeting !== undefined) this.#greeted(greeting);
     this.nodeId = nodeId;
@@ -321,7 +317,7 @@ export class NodeLink {
   #failAll(error: FlotillaError, next?: Connection): void {
     this.#monitor.stop();
     this.#connection = undefined;
-    this.relays = this.merges = false;
+    this.relays = false;
     const sent = this.#requests.takeSent();
     const queued = this.#requests.takeUnsent();
     const watches = this.#watches.takeAll();
@@ -344,11 +340,6 @@ export class NodeLink {
     if (connection === undefined) return;
     const { writer } = this.#requests;
     for (const watch of this.#watches.unsent) {
-      if (watch.isMerged === true && !this.merges) {
-        this.#watches.delete(watch);
-        watch.lost(notReady('the server watches each group by itself'));
-        continue;
-      }
       const id = ++this.#lastId;
       this.#watches.sent(watch, id);
       writer.mayRelay = (this.relays && watch.mayRelay === true) || watch.isOnOwnServer === true;

@@ -176,3 +176,12 @@ describe('a client belongs to one cluster', () => {
     expect(await cluster.failure(client.get('a'))).toMatchObject({ code: 'WrongCluster', outcome: 'definite' });
   });
 });
+
+test('a server before release 0.11 is refused with the step that it needs', async () => {
+  const cluster = await FakeCluster.start(1);
+  cluster.node(1).level = 10;
+  expect(await cluster.failure(cluster.connecting())).toMatchObject({
+    code: 'IncompatibleVersion',
+    message: expect.stringContaining('Upgrade the servers first'),
+  });
+});

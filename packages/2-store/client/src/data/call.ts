@@ -122,7 +122,7 @@ export class Caller {
       };
       return gate.lacksName(command.keyspace) ? gate.lookUpNames().then(sendAdmitted) : sendAdmitted();
     }
-    const { vshard, group, near = 0, splits, hasFallback = false, waitMs, runsCode, hasSeveralCalls, merged } = to;
+    const { vshard, group, near = 0, splits, waitMs, runsCode, hasSeveralCalls, merged } = to;
     const bytes = encodeClientCommand(splits === undefined ? command : { ...command, splits });
     checkCallerInput(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
@@ -137,7 +137,6 @@ export class Caller {
         consistency: mode === 'write' ? 'linearizable' : mode,
         near,
         splits,
-        hasFallback,
         waitMs,
         runsCode,
         hasSeveralCalls,

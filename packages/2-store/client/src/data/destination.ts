@@ -14,8 +14,6 @@ export interface Destination {
    * For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner.
    */
   readonly splits?: number | undefined;
-  /** The caller can do without the command, so that fails at once below cluster level 3, or if a server is too old. */
-  readonly hasFallback?: boolean;
   /**
    * For a followed query: how long the server may wait with its answer, in ms. Above 0 it is a long poll, which ends
    * with its first lost attempt, so that the follower learns of an outage.

@@ -1,4 +1,4 @@
-import { FlotillaError, incompatibleVersion, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import {
   decodeExportPage,
   decodeReply,
@@ -187,8 +187,6 @@ export class Replicas {
   readonly #node: number | undefined;
   /** The replica that answered last. */
   #link: NodeLink | undefined;
-  /** Set once a replica has met a key that expires. Until then, requests have the form that release 0.2 reads. */
-  #withExpiry = false;
 
   constructor(parts: GroupExportParts, group: number, options: ExportOptions, { node, splits }: Choice) {
     this.#parts = parts;
@@ -208,7 +206,7 @@ export class Replicas {
     const expired = (): FlotillaError => callTimedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
     return withDeadline(runtime, { ms, signal, expired }, async (inner) => {
       for (let round = 1; ; round++) {
-        const [link, withExpiry] = [this.#next(), this.#withExpiry];
+        const link = this.#next();
         try {
           if (link !== undefined) {
             const page = await this.#ask(link, request, round, inner);
@@ -222,11 +220,6 @@ export class Replicas {
             (this.#node !== undefined || offspring(this.#parts.view, this.#group).length > this.#splits);
           if (inner.aborted || isSplit || last.code === 'PermissionDenied') throw last;
           if (last.code === 'Compacted') return 'compacted';
-          if (last.code === 'IncompatibleVersion' && !withExpiry) {
-            this.#withExpiry = true;
-            continue;
-          }
-          if (last.code === 'MalformedFrame') last = tooOld(last);
           waitsFor(last);
           this.#link = undefined;
           this.#parts.view.refresh();
@@ -251,7 +244,7 @@ export class Replicas {
     const { runtime, settings } = this.#parts;
     const ms = attemptLimitMs(settings.attemptTimeoutMs, round);
     const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');
-    const plain = encodeExportRequest({ ...request, withExpiry: this.#withExpiry });
+    const plain = encodeExportRequest({ ...request, withExpiry: true });
     const body = link.relays && this.#node === undefined ? encodeRelayRequest(plain) : plain;
     const reply = await withDeadline(runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
     return decodeExportPage(decodeReply(reply));
@@ -260,9 +253,4 @@ export class Replicas {
 
 function noSuchGroup(group: number): FlotillaError<'GroupNotFound'> {
   return new FlotillaError('GroupNotFound', { message: `there is no data group ${group}`, details: { group } });
-}
-
-function tooOld(cause: FlotillaError): FlotillaError<'IncompatibleVersion'> {
-  const reason = 'a replica runs a release that cannot hand out whole groups. Upgrade the servers';
-  return incompatibleVersion('2', '1', reason, { cause });
 }

@@ -68,10 +68,8 @@ export async function readGroups(
   const pages: GroupsPage[] = [];
   for (let left = destinations, strays = STRAYS_AT_FIRST; left.length > 0; strays *= 2) {
     const reads = left.map((to) => ({ ...to, splits: to.splits ?? 0, ...stateOf(view, to, query) }));
-    const { merged, unmerged } = readMerged(view, timed, reads, query);
-    const [answers, older] = await Promise.all([merged, alone(left.filter(({ group }) => unmerged.has(group)))]);
-    const done = new Set(unmerged);
-    for (const { page, node, outcomes } of answers) {
+    const done = new Set<number>();
+    for (const { page, node, outcomes } of await readMerged(view, timed, reads, query)) {
       const groups = left.flatMap((to) => {
         const { state, value } = outcomes.get(to.group) ?? { state: 'refused', value: 0 };
         if (state === 'refused') return [];
@@ -81,7 +79,7 @@ export async function readGroups(
       pages.push({ page, node, groups });
     }
     left = left.filter(({ group }) => !done.has(group));
-    pages.push(...older, ...(await alone(left.slice(0, strays))).map((page) => ({ ...page, isStray: true })));
+    pages.push(...(await alone(left.slice(0, strays))).map((page) => ({ ...page, isStray: true })));
     left = left.slice(strays);
   }
   return pages;
@@ -118,15 +116,14 @@ async function readAlone(view: ClusterView, caller: Caller, to: Destination, que
 
 /**
  * Sends one merged read to each server that is connected and has some of the groups. The answers lack the servers that
- * fail for a passing reason. `unmerged` has the groups of servers before release 0.7, which are not asked.
+ * fail for a passing reason.
  */
 export function readMerged(
   view: ClusterView,
   caller: Caller,
   reads: readonly (GroupRead & Pick<Destination, 'near'>)[],
   { name, consistency, options, commandFor }: GroupsQuery,
-): { readonly merged: Promise<MergedPage[]>; readonly unmerged: ReadonlySet<number> } {
-  const unmerged = new Set<number>();
+): Promise<MergedPage[]> {
   const relay = view.relayLink();
   const linkOf = ({ group, near = 0 }: (typeof reads)[number]): NodeLink | undefined => {
     const toLeader = consistency === 'linearizable';
@@ -138,10 +135,7 @@ export function readMerged(
   const unreached = relay && byLink.get(undefined);
   if (unreached !== undefined) byLink.set(relay, [...(byLink.get(relay) ?? []), ...unreached]);
   const asked = Array.from(byLink, async ([link, groups]): Promise<MergedPage[]> => {
-    if (link?.merges !== true) {
-      if (link !== undefined) for (const { group } of groups) unmerged.add(group);
-      return [];
-    }
+    if (link?.isOpen !== true) return [];
     const mayRelay = link === relay && unreached !== undefined;
     const to = { ...groupWide((groups[0] as GroupRead).group), merged: { link, groups, mayRelay } };
     try {
@@ -163,5 +157,5 @@ export function readMerged(
       return [];
     }
   });
-  return { merged: Promise.all(asked).then((pages) => pages.flat()), unmerged };
+  return Promise.all(asked).then((pages) => pages.flat());
 }

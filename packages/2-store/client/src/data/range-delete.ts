@@ -98,7 +98,7 @@ export class RangeDelete {
       .map(({ group, splits = 0 }) => ({ group, splits, revision: 0, isCompacted: false }));
     const query = { name: 'delete', consistency: 'linearizable', options: this.#options, commandFor } as const;
     // A token may allow the delete, but no read.
-    for (const { outcomes } of await readMerged(this.#view, this.#caller, reads, query).merged.catch(() => [])) {
+    for (const { outcomes } of await readMerged(this.#view, this.#caller, reads, query).catch(() => [])) {
       for (const [group, { state, value }] of outcomes) {
         if (state === 'empty') this.#writes.set(group, { group, revision: value });
       }

@@ -1,5 +1,4 @@
 import { FlotillaError } from '@flotilla/errors';
-import { decodeCommand } from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type FlotillaClient, type KeySelector, type KeyValuePair, op, missing } from '../index.js';
@@ -47,11 +46,9 @@ describe('a range over all groups', () => {
     expect(pages).toBe(15);
     const reads = cluster.nodes.flatMap(({ received }) => received.filter(({ kind }) => kind === 'read'));
     expect(reads.length).toBe(15 * 3);
-    const revisions = reads.map((message) => {
-      if (message.kind !== 'read') return undefined;
-      const { operation } = decodeCommand(message.command);
-      return operation.kind === 'range' ? `${message.group}@${operation.revision}` : undefined;
-    });
+    const revisions = reads
+      .flatMap((message) => (message.kind === 'read' ? (message.groups ?? []) : []))
+      .map(({ group, revision }) => `${group}@${revision}`);
     const now = cluster.groups.map(({ group, revision }) => `${group}@${revision}`);
     expect(new Set(revisions)).toEqual(new Set(['1@0', '2@0', '3@0', ...now]));
   });

@@ -6,7 +6,6 @@ import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { Coordination } from '../coordination.js';
 import type { CallRunner } from '../core/scope.js';
 import { untilAborted } from '../request/long-calls.js';
-import { isBelowLevel3 } from '../request/retry-rules.js';
 import { readTxn } from './answers.js';
 import { type BytesLike, bytesOf, copiedBytesOf, losslessText } from './arguments.js';
 import { keyDestination } from './destination.js';
@@ -166,7 +165,7 @@ export class Updates {
       // and write of the winner's next call, so a client with a long queue does not starve the others.
       if (attempt % 2 === 1) {
         if (attempt > 1) await delay(runtime, backoffMs(runtime, BACKOFF, (attempt - 1) / 2), signal);
-        pair = await this.#read(update, false);
+        pair = await this.#read(update);
       }
       queue.movedAt = runtime.now();
       const value = await untilAborted(runChange(update.change, pair, queue), signal);
@@ -192,13 +191,13 @@ export class Updates {
   ): Promise<{ readonly succeeded: boolean; readonly pair: KeyValuePair | undefined }> {
     const { key, options } = update;
     const { keyspace = 0, ttlMs, keepTtl = ttlMs === undefined } = options;
-    const send = async (lifetime: PutOptions, hasFallback = false): Promise<TxnResult> => {
+    const send = async (lifetime: PutOptions): Promise<TxnResult> => {
       const operation = txnOperationOf({
         compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
         success: [{ kind: 'put', key, value, options: lifetime }],
         failure: [{ kind: 'range', selector: key }],
       });
-      const to = { ...keyDestination(keyspace, key), hasFallback };
+      const to = keyDestination(keyspace, key);
       try {
         return await this.#parts.caller.write('update', { keyspace, operation }, to, options, readTxn);
       } catch (error) {
@@ -209,13 +208,7 @@ export class Updates {
     const lease = keepTtl ? (before?.lease ?? 0) : 0;
     const keepsExpiry = keepTtl && before !== undefined && lease === 0;
     const lifetime = lease === 0 ? { keepTtl: keepsExpiry, ...(ttlMs === undefined ? {} : { ttlMs }) } : { lease };
-    // Below cluster level 3, `keepTtl` is refused. A key without an expiry does not need it.
-    const hasFallback = keepsExpiry && ttlMs === undefined;
-    const { succeeded, revision, results } = await send(lifetime, hasFallback).catch(async (error: unknown) => {
-      const isRefused = isBelowLevel3(error) || isFlotillaError(error, 'IncompatibleVersion');
-      if (!hasFallback || !isRefused || update.mayBeApplied) throw error;
-      return send({ keepTtl: await this.#hasExpiry(update) });
-    });
+    const { succeeded, revision, results } = await send(lifetime);
     const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
     if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
     const { createRevision = revision, version = 0 } = before ?? {};
@@ -223,19 +216,9 @@ export class Updates {
     return { succeeded, pair };
   }
 
-  /** The node that refused `keepTtl` may only have been late to learn of level 3. */
-  async #hasExpiry(update: Update): Promise<boolean> {
-    try {
-      return (await this.#read(update, true))?.ttlMs !== undefined;
-    } catch (error) {
-      if (isFlotillaError(error, 'IncompatibleVersion')) return false;
-      throw error;
-    }
-  }
-
-  #read({ key, options }: Update, withTtl: boolean): Promise<KeyValuePair | undefined> {
+  #read({ key, options }: Update): Promise<KeyValuePair | undefined> {
     const { keyspace = 0, signal, timeoutMs = this.#parts.settings.requestTimeoutMs } = options;
-    return this.#parts.client.get(key, { keyspace, signal, timeoutMs, withTtl });
+    return this.#parts.client.get(key, { keyspace, signal, timeoutMs });
   }
 }
 

@@ -1,11 +1,10 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
 import { type Operation, putOperation, TXN_OPERATIONS_MAX } from '@flotilla/protocol';
-import { fromOneByteString, holdsPrefix, LEVEL_8_COMMAND_VERSION, toOneByteString } from '@flotilla/protocol/internal';
+import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Timer } from '@flotilla/runtime';
 import type { KeyCallOptions } from '../data/requests.js';
-import { isBelowLevel } from '../request/retry-rules.js';
 import { BUSY_PAUSE_MS, RATE_WAIT_MS_MAX, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, LinesContext } from './lines-api.js';
@@ -46,7 +45,7 @@ export class ImportHolds {
   /** Resolves once the instances of these entries are held, as far as they need it. */
   async cover(entries: readonly Entry[]): Promise<void> {
     // Only keyspace 0 has machines.
-    if (this.gap === 'release' || (this.#call.keyspace ?? this.#context.keyspace ?? 0) !== 0) return;
+    if ((this.#call.keyspace ?? this.#context.keyspace ?? 0) !== 0) return;
     const holds = new Map<string, string>();
     const soonMs = this.#context.runtime.wallClock() + SOON_MS;
     for (const { key, value, keyspace } of entries) {
@@ -81,7 +80,7 @@ export class ImportHolds {
       this.#leases.set(vshard, lease);
       try {
         await this.patiently(() =>
-          leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call, true),
+          leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call),
         );
       } catch (error) {
         this.gap = gapAfter(error);
@@ -151,9 +150,6 @@ function isBriefRefusal(error: unknown): boolean {
 function gapAfter(error: unknown): ImportCounts['withoutHolds'] {
   if (isFlotillaError(error, 'QuotaExceeded')) return 'quota';
   if (isFlotillaError(error, 'PermissionDenied') || isFlotillaError(error, 'LimitExceeded')) return 'token';
-  // A new cluster reaches its level soon, so the request has waited for that.
-  const hasWaited = isBelowLevel((error as Error).cause, LEVEL_8_COMMAND_VERSION);
-  if (hasWaited || isFlotillaError(error, 'IncompatibleVersion')) return 'release';
   throw error;
 }
 

@@ -70,7 +70,6 @@ test('a small instance with a late timer needs no hold, since the timer does not
 test.each([
   ['QuotaExceeded', 'quota'],
   ['PermissionDenied', 'token'],
-  ['IncompatibleVersion', 'release'],
 ] as const)('an import goes on without a hold after %s, and says so', async (code, withoutHolds) => {
   const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
   const context = { ...fakeStore(), leaseCalls: leaseCallsWith({ txn }) };

@@ -41,10 +41,9 @@ export interface ImportCounts {
   readonly leased: number;
   /**
    * Only if instances of machines were imported without the hold that they needed, so that their messages may be lost
-   * or run twice. The reason is the `quota`, a `token` that does not allow the holds, or a cluster at the level of an
-   * earlier `release`.
+   * or run twice. The reason is the `quota`, or a `token` that does not allow the holds.
    */
-  readonly withoutHolds?: 'quota' | 'token' | 'release';
+  readonly withoutHolds?: 'quota' | 'token';
 }
 
 export type KeyStore = Pick<KeyValueClient, 'put' | 'delete' | 'scan'>;

@@ -54,15 +54,9 @@ export class LeaseCalls {
     );
   }
 
-  /** Runs a transaction on keys of the lease's vShard. @param hasFallback See `Destination` */
-  txn(
-    operation: TxnOperation,
-    keyspace: number,
-    lease: number,
-    options?: CallOptions,
-    hasFallback: boolean = false,
-  ): Promise<GroupAnswer<'txn'>> {
-    const to = { ...destinationOf(keyspace, lease), hasFallback };
+  /** Runs a transaction on keys of the lease's vShard.  */
+  txn(operation: TxnOperation, keyspace: number, lease: number, options?: CallOptions): Promise<GroupAnswer<'txn'>> {
+    const to = destinationOf(keyspace, lease);
     return this.#caller.send(
       { mode: 'write', name: 'a transaction', command: { keyspace, operation }, to, options },
       groupAnswer,

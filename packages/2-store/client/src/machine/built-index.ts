@@ -25,15 +25,11 @@ const POLL = { share: 1 / 4, leastMs: 100, mostMs: 5_000 };
 /** An index in the code of the caller. */
 export interface OwnIndex {
   readonly asker: IndexAsker;
-  /** The signatures of its function in all versions of the machine. */
-  readonly texts: readonly string[];
 }
 
 /** A location of an index, with a revision of each group at which it is complete. */
 export interface BuiltLocation extends IndexLocation {
   readonly revisions: readonly GroupPosition[];
-  /** Whether the servers read a `Listing`. */
-  readonly hasListings: boolean;
 }
 
 export interface IndexParts {
@@ -80,7 +76,7 @@ export class BuiltIndex {
         const marks = location.signature === expected?.signature ? counted : await this.#marksIn(location, true);
         if (marks?.count !== VSHARD_COUNT) continue;
         known.set(this.#index, location);
-        return { ...location, revisions: marks.revisions, hasListings: answer.hasIndexVersions === true };
+        return { ...location, revisions: marks.revisions };
       }
       if (runtime.now() >= deadline) throw await this.#notBuilt(answer);
       const pauseMs = Math.min(POLL.mostMs, POLL.share * (runtime.now() - begun), deadline - runtime.now());
@@ -100,10 +96,8 @@ export class BuiltIndex {
     return this.#own && `${builtPrefix(this.#machine, this.#index).slice(0, -1)}.`;
   }
 
-  #locationsOf({ signature, hasIndexVersions, hasSide = false }: IndexAnswer): IndexLocation[] {
-    // Below cluster level 8, the signature is that of the answering member's code.
-    if (signature === undefined || (hasIndexVersions !== true && this.#own?.texts.includes(signature) === false))
-      return [];
+  #locationsOf({ signature, hasSide = false }: IndexAnswer): IndexLocation[] {
+    if (signature === undefined) return [];
     return [mainLocationOf(this.#index, signature), ...(hasSide ? [sideLocationOf(this.#index, signature)] : [])];
   }
 

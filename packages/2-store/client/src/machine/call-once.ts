@@ -1,4 +1,4 @@
-import { type FlotillaError, isFlotillaError, notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { decodeReply, encodeCallOnceRequest, type KeyedCall } from '@flotilla/protocol/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';
@@ -23,7 +23,7 @@ export async function callOnce(parts: CallerParts, keyed: KeyedCall, options: Ca
       } catch (thrown) {
         const error = (lastError = toFlotillaError(thrown));
         const isFinal = failureKind(error) === 'refused' || error.code === 'MalformedFrame' || closing().aborted;
-        if (isFinal) throw isRepeat || closing().aborted ? withOutcome(explained(error), 'unknown') : explained(error);
+        if (isFinal) throw isRepeat || closing().aborted ? withOutcome(error, 'unknown') : error;
       }
       await delay(runtime, PAUSE_MS, ended);
     }
@@ -36,10 +36,4 @@ export async function callOnce(parts: CallerParts, keyed: KeyedCall, options: Ca
       options[ON_UNKNOWN]?.((left) => callOnce(parts, keyed, left));
     throw error;
   });
-}
-
-function explained(error: Error): Error {
-  return isFlotillaError(error, 'MalformedFrame')
-    ? notReady('an idempotencyKey works once all members run release 0.7')
-    : error;
 }

@@ -56,8 +56,6 @@ const OF_ONE_CALL: readonly ErrorCode[] = ['PermissionDenied', 'LimitExceeded', 
  * unknown outcome may still be on its way, so the next command waits until it can no longer take effect.
  */
 export class CallOrder {
-  /** Set once a leader has shown that the cluster takes several calls in one request. */
-  mayBatch = false;
   readonly #runtime: Runtime;
   readonly #settings: OrderSettings;
   readonly #queues = new Map<string, Set<Queued>>();
@@ -196,7 +194,7 @@ export class CallOrder {
       bytes += call.args.length;
       if (calls.length > 0 && (bytes > BATCH_BYTES || call.send !== calls[0]?.send)) break;
       deadline = Math.max(deadline, call.deadline);
-      if (calls.push(call) === callsMax || !this.mayBatch) break;
+      if (calls.push(call) === callsMax) break;
     }
     if (calls.length === 0) return undefined;
     const mayAbort = calls.some(({ signal, unwatch }) => signal !== undefined && unwatch !== undefined);

@@ -15,8 +15,6 @@ export interface CallerParts {
   readonly sender: Caller;
   readonly runtime: Runtime;
   readonly settings: OrderSettings;
-  /** Whether the cluster is known to be at level 5, whose leaders take a call as a trial. */
-  readonly takesTrials: () => boolean;
   /** The group of a vShard, as far as the client knows. */
   readonly groupOf: (vshard: number) => number | undefined;
   /** See `ClusterView.askAny`. */
@@ -39,7 +37,6 @@ export function callerPartsOf(client: BasicCalls): CallerParts {
     sender: caller,
     runtime,
     settings,
-    takesTrials: () => view.generations.hasAny,
     groupOf: (vshard) => view.groupOf(vshard),
     askAny: (body, read) => view.askAny(body, read),
     tokenFailure: () => view.tokenFailure(),

@@ -1,3 +1,4 @@
+import { notReady } from '@flotilla/errors/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, STATE_END } from '@flotilla/protocol/internal';
 import { callOf, type FieldPath, isRefusal, settle, unnotedFields } from '@flotilla/machine-format/internal';
@@ -9,8 +10,7 @@ import type { CallerParts } from './caller-parts.js';
 import { headAmong, READS_APPENDS, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
-import { withTraceFallback } from './open-telemetry.js';
-import { type InstanceRequest, needsUpgrade, sendCalls, standInFor } from './send-calls.js';
+import { type InstanceRequest, sendCalls, standInFor } from './send-calls.js';
 
 /**
  * The answer to the question `state`. It has no `state` if the stored one needs no conversion, or if the instance has
@@ -19,7 +19,7 @@ import { type InstanceRequest, needsUpgrade, sendCalls, standInFor } from './sen
 export interface StateAnswer {
   /** The version that the members use; 0 if none runs the machine. */
   readonly version: number;
-  /** The fields of `initial`, from release 0.7. A stored state that lacks one may need it added. */
+  /** The fields of `initial`. A stored state that lacks one may need it added. */
   readonly fields?: readonly FieldPath[];
   readonly state?: object;
 }
@@ -43,7 +43,6 @@ export class ClientCaller implements MachineCaller {
   readonly #sender: Caller;
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
-  readonly #takesTrials: () => boolean;
   readonly #own: OwnNames | undefined;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
@@ -52,7 +51,7 @@ export class ClientCaller implements MachineCaller {
    * @param release For a server that passes on the call of a member
    */
   constructor(
-    { sender, runtime, settings, takesTrials, tokenFailure }: CallerParts,
+    { sender, runtime, settings, tokenFailure }: CallerParts,
     own?: OwnNames,
     release: number = own?.release ?? ANY_VERSION,
   ) {
@@ -60,12 +59,10 @@ export class ClientCaller implements MachineCaller {
     this.#own = own;
     for (const name of own?.commands ?? []) this.#kinds.set(name, 'command');
     for (const name of own?.queries ?? []) this.#kinds.set(name, 'query');
-    this.#takesTrials = takesTrials;
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
     this.#runtime = runtime;
     this.order = new CallOrder(runtime, settings, tokenFailure);
-    this.order.mayBatch = true;
   }
 
   /** A name that is not known yet may be a command's, so its call keeps its place among them. */
@@ -115,8 +112,6 @@ export class ClientCaller implements MachineCaller {
    */
   async #sendFirst(headKey: string, call: Call, options: InstanceOptions): Promise<readonly Uint8Array[]> {
     const learned = this.#learnKind(headKey, call.name, options);
-    // A member of an earlier release would log a trial of a query as a failed command.
-    if (!this.#takesTrials()) return learned.then(() => []);
     const end = linkedAbort(options.signal);
     void learned.then(
       (kind) => kind === 'query' && end.abort(DONE),
@@ -154,12 +149,11 @@ export class ClientCaller implements MachineCaller {
   ): Promise<readonly Uint8Array[]> {
     const { name } = batch.calls[0] as Call;
     const version = this.release;
-    const reply = await withTraceFallback(batch.calls, (calls) => {
-      const body = encodeBatch({ ...batch, calls, version });
-      const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });
-      const [near, hasSeveralCalls] = [this.#own?.node() ?? 0, calls.length > 1];
-      return sendCalls(this.#sender, { kind, headKey, name, body, standIn, near, hasSeveralCalls }, options);
-    });
+    const { calls } = batch;
+    const body = encodeBatch({ ...batch, version });
+    const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });
+    const [near, hasSeveralCalls] = [this.#own?.node() ?? 0, calls.length > 1];
+    const reply = await sendCalls(this.#sender, { kind, headKey, name, body, standIn, near, hasSeveralCalls }, options);
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }
 
@@ -171,7 +165,7 @@ export class ClientCaller implements MachineCaller {
   /** It decodes the stored state. Only where that needs `initial` or `migrate`, it asks a member. */
   readerOf(headKey: string): StateReader {
     const decode = stateDecoder(this.#runtime, headKey, () => {
-      throw needsUpgrade();
+      throw notReady('only a member can read an instance of release 0.3');
     });
     let version = Infinity;
     let fields: readonly FieldPath[] = [];

@@ -1,4 +1,4 @@
-import { type Call, STATE_CALL } from '@flotilla/protocol/internal';
+import type { Call } from '@flotilla/protocol/internal';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import type { CallerParts } from './caller-parts.js';
 import { followQuery, type QueryCaller } from './followed-query.js';
@@ -36,7 +36,7 @@ export class FollowedDetails {
   /** By the key of the head. */
   readonly #all = new Map<string, Followed>();
 
-  /** @param within Undefined below cluster level 8, where a token needs a grant for each instance */
+  /** @param within The entries of the search, which let a token read the instances that it has found */
   constructor(parts: FollowingParts, call: Call, within: Proof['within'], owner: Owner) {
     this.#parts = parts;
     this.#call = call;
@@ -86,10 +86,8 @@ export class FollowedDetails {
   async *#itemsOf(found: Found, signal: AbortSignal): AsyncGenerator<object, void, undefined> {
     const { parts, caller, followers } = this.#parts;
     const [call, within] = [this.#call, this.#within];
-    let isFromStore = call === STATE_CALL && within === undefined;
-    for await (const outcome of isFromStore
-      ? []
-      : followQuery(parts, caller, found.headKey, call, { signal }, within)) {
+    let isFromStore = false;
+    for await (const outcome of followQuery(parts, caller, found.headKey, call, { signal }, within)) {
       const item = itemOf(found, call, outcome);
       isFromStore = item === undefined;
       if (item === undefined) break;

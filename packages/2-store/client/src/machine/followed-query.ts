@@ -7,11 +7,11 @@ import { callAborted, clientClosed } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
-import { exceedsWatches, failureKind, limitWaitMs } from '../request/retry-rules.js';
+import { exceedsWatches, failureKind, isPassing, limitWaitMs } from '../request/retry-rules.js';
 import { WatchRefusals } from '../watch/watch-refusals.js';
 import type { CallerParts } from './caller-parts.js';
 import type { InstanceOptions } from './instances-api.js';
-import { mayAskAgain, sendCalls } from './send-calls.js';
+import { sendCalls } from './send-calls.js';
 
 const OPERATION = 'following the query';
 /** A leader that cannot wait for a change is asked this often, in ms. */
@@ -74,7 +74,7 @@ export async function* followQuery(
         // A follower that resumes may still be counted on its former connection, so only a new one is one too many.
         if ((last === undefined && exceedsWatches(error)) || refusals.isFinal(error)) throw error;
         // After a lost poll, a question that does not wait finds out whether the failure lasts.
-        if (seen === undefined && !mayAskAgain(error)) throw error;
+        if (seen === undefined && !isPassing(error)) throw error;
         if (failureKind(error) !== 'busy') report(false);
         seen = undefined;
         await pause(runtime, limitWaitMs(error) || backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
@@ -120,15 +120,11 @@ async function ask(
   });
   // The leader may be late, since it spreads the answers to many followers.
   const waitMs = seen === undefined ? 0 : 1.5 * LONG_POLL_MS;
-  try {
-    const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
-    const reply = await sendCalls(sender, request, options);
-    if (reply.kind === 'change' || reply.kind === 'bare') return reply;
-    if (reply.kind === 'delta' && last) return { seen: reply.seen, outcome: applyDelta(last, reply.delta) };
-    if (within !== undefined) return undefined;
-  } catch (error) {
-    if (!isFlotillaError(error) || !isFlotillaError(error.cause, 'MalformedFrame')) throw error;
-  }
-  // The server is of an earlier release, or it lacks a query that this member has.
+  const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
+  const reply = await sendCalls(sender, request, options);
+  if (reply.kind === 'change' || reply.kind === 'bare') return reply;
+  if (reply.kind === 'delta' && last) return { seen: reply.seen, outcome: applyDelta(last, reply.delta) };
+  if (within !== undefined) return undefined;
+  // The server lacks a query that this member has.
   return { outcome: await caller.query(headKey, call, options) };
 }

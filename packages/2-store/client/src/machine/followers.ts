@@ -6,9 +6,8 @@ import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { BasicCalls } from '../core/basic-client.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { pause } from '../request/long-calls.js';
-import { limitWaitMs } from '../request/retry-rules.js';
+import { isPassing, limitWaitMs } from '../request/retry-rules.js';
 import type { Pairs, StateReader } from './instance-reader.js';
-import { mayAskAgain } from './send-calls.js';
 
 /** One watch of an instance, and its newest state. */
 interface Feed {
@@ -151,7 +150,7 @@ export class Followers {
       try {
         return await reader.stateOf(pairs, { signal });
       } catch (error) {
-        if (!isFlotillaError(error) || !mayAskAgain(error)) throw error;
+        if (!isFlotillaError(error) || !isPassing(error)) throw error;
         if (error.code === 'Shutdown') break;
         await pause(this.#runtime, limitWaitMs(error) || backoffMs(this.#runtime, WATCH_BACKOFF, failures), signal);
       }

@@ -77,7 +77,6 @@ export class IndexSearch implements KeySource {
       const location = (this.#location = await this.index.whenBuilt(earlier?.signature));
       const { within } = this;
       if (compare(within.key, within.end) >= 0) return;
-      if (!location.hasListings) earlier = undefined;
       const goesOn = isKept && earlier?.signature === location.signature && earlier.cluster === this.#cluster;
       for await (const late of !goesOn && earlier && after
         ? this.#late(this.#inLocation(after), earlier, options)
@@ -124,11 +123,11 @@ export class IndexSearch implements KeySource {
   }
 
   cursorAfter(position: Uint8Array): ListingCursor {
-    return { position, isListed: this.location.hasListings, moment: this.#moment };
+    return { position, isListed: true, moment: this.#moment };
   }
 
-  proofOf({ position }: Found): Proof {
-    return this.location.hasListings ? { within: this.within } : { seen: utf8Decode(position as Uint8Array) };
+  proofOf(): Proof {
+    return { within: this.within };
   }
 
   async renew(): Promise<boolean> {

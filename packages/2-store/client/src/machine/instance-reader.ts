@@ -16,7 +16,7 @@ import type { CallOptions, RangeOptions } from '../data/requests.js';
 import type { RangeResult } from '../data/results.js';
 import type { InstanceOptions } from './instances-api.js';
 
-/** The third argument of the question `state`, from release 0.8. See `Head.hasAppends`. */
+/** The third argument of the question `state`. A member of release 0.11 needs it. See `Head.hasAppends`. */
 export const READS_APPENDS = true;
 
 /** Keys of one instance at one moment. */

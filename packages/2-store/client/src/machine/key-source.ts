@@ -26,7 +26,6 @@ export interface KeyScan {
 /** Sent with the query of a listed instance, so that its leader can check that it still matches. See `Batch`. */
 export interface Proof {
   readonly within?: Listing['within'];
-  readonly seen?: string;
 }
 
 /** The keys of one loop, page or count: those of `list`, or those of `find`. */

@@ -1,5 +1,4 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import {
   headOfListedForm,
   instanceOfHead,
@@ -9,7 +8,6 @@ import {
   prefixEnd,
   toOneByteString,
 } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
 import { countListed, listedKeys, type ListingRead } from '../data/listing-reads.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
@@ -19,7 +17,6 @@ import type { ListingCursor } from './listing-cursor.js';
 
 /** An instance may have many keys, so a reader of all buffers more than a short page needs. */
 const STORED_KEYS_BUFFERED = 512;
-const POLL_MS = 100;
 
 /** The keys that begin with a prefix of `instancesPrefix`: as they are stored, or in their listed form. */
 export function instancesRange(prefix: string, isListed: boolean): Listing['within'] {
@@ -28,7 +25,7 @@ export function instancesRange(prefix: string, isListed: boolean): Listing['with
 }
 
 /**
- * The instances of a machine in the order of their keys. Below cluster level 8, and after a cursor from there, it reads
+ * The instances of a machine in the order of their keys. After a cursor that release 0.7 has given, it reads
  * all their stored keys, in the order of those.
  */
 export class ListedKeys implements KeySource {
@@ -47,22 +44,10 @@ export class ListedKeys implements KeySource {
   async *found({ cursor, sortOrder, bufferedPairsMax }: KeyScan): AsyncGenerator<Found, void, undefined> {
     const after = cursor?.position;
     const options = { ...readOptionsOf(this.#options), sortOrder, bufferedPairsMax };
-    const { runtime, settings } = this.#parts;
-    const deadline = runtime.now() + (options.timeoutMs ?? settings.requestTimeoutMs);
-    for (let hasYielded = false; cursor?.isListed !== false;) {
-      try {
-        for await (const key of listedKeys(this.#parts.reads, { ...this.#read, after, options })) {
-          hasYielded = true;
-          yield* instanceAt(key, fromOneByteString(headOfListedForm(toOneByteString(key))));
-        }
-        return;
-      } catch (error) {
-        if (hasYielded || !isFlotillaError(error, 'MalformedFrame')) throw error;
-      }
-      if (cursor === undefined) break;
-      // A restored cluster reaches its level a moment after its start.
-      if (runtime.now() >= deadline) throw notReady('this cursor works once all members run release 0.8');
-      await delay(runtime, POLL_MS);
+    if (cursor?.isListed !== false) {
+      for await (const key of listedKeys(this.#parts.reads, { ...this.#read, after, options }))
+        yield* instanceAt(key, fromOneByteString(headOfListedForm(toOneByteString(key))));
+      return;
     }
     this.#isListed = false;
     const stored = {
@@ -92,9 +77,7 @@ export class ListedKeys implements KeySource {
   }
 
   count(): Promise<number | undefined> {
-    return countListed(this.#parts.reads, { ...this.#read, options: readOptionsOf(this.#options) }).catch(
-      (error: unknown) => (isFlotillaError(error, 'MalformedFrame') ? undefined : Promise.reject(error)),
-    );
+    return countListed(this.#parts.reads, { ...this.#read, options: readOptionsOf(this.#options) });
   }
 }
 

@@ -1,5 +1,5 @@
 // A cursor of `list` or `find` is a letter for the order, and the last key. So it holds through splits, restores and
-// any pause. From release 0.8 the letter is a capital: the key of `list` is then in its listed form, and that of `find`
+// any pause. Release 0.7 gave a small letter. With a capital, the key of `list` is then in its listed form, and that of `find`
 // is followed by the moment of the search's first page.
 import { compare, fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
@@ -17,7 +17,7 @@ export interface Moment {
 
 export interface ListingCursor {
   readonly position: Uint8Array;
-  /** The servers have read a `Listing`. Otherwise the cursor is one that release 0.7 takes too. */
+  /** The servers have read a `Listing`. Otherwise release 0.7 has given the cursor. */
   readonly isListed: boolean;
   readonly moment?: Moment | undefined;
 }

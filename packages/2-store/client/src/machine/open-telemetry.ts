@@ -1,5 +1,5 @@
-import { isFlotillaError, type Rule } from '@flotilla/errors';
-import { type Call, traceOf } from '@flotilla/protocol/internal';
+import type { Rule } from '@flotilla/errors';
+import { traceOf } from '@flotilla/protocol/internal';
 
 /** What Flotilla uses of the module that `import * as openTelemetry from '@opentelemetry/api'` gives. */
 export interface OpenTelemetry {
@@ -47,21 +47,5 @@ export function traceIn(api: OpenTelemetry, context: unknown): string | undefine
   return traceOf({
     traceparent: `00-${span.traceId}-${span.spanId}-${flags}`,
     tracestate: span.traceState?.serialize(),
-  });
-}
-
-/**
- * Whether `sendCalls` failed because a server of an earlier release could not read the batch. Nothing was done then.
- */
-export function wasUnreadable(error: unknown): boolean {
-  return isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
-}
-
-/** Sends calls again without their trace contexts, if the server is too old for those. */
-export function withTraceFallback<T>(calls: readonly Call[], send: (calls: readonly Call[]) => Promise<T>): Promise<T> {
-  if (calls.every(({ trace }) => trace === undefined)) return send(calls);
-  return send(calls).catch((error: unknown) => {
-    if (!wasUnreadable(error)) throw error;
-    return send(calls.map(({ name, args }) => ({ name, args })));
   });
 }

@@ -16,7 +16,7 @@ import type { Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { sendCalls } from './send-calls.js';
 
-/** The leader runs release 0.4 or no machines, the instance is damaged, or the token may only write its keys. */
+/** The leader runs no machines, the instance is damaged, or the token may only write its keys. */
 const NOT_BY_LEADER: readonly ErrorCode[] = ['InvalidArgument', 'PermissionDenied'];
 
 /**

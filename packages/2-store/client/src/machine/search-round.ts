@@ -205,10 +205,10 @@ export class SearchRound {
 
   #details(): FollowedDetails | undefined {
     const { details } = this.#order;
-    const { location, within } = this.#search;
+    const { within } = this.#search;
     return (
       details &&
-      new FollowedDetails(this.#connected, details, location.hasListings ? within : undefined, {
+      new FollowedDetails(this.#connected, details, within, {
         signal: this.#signal,
         changed: () => this.#woken.resolve(),
         lost: () => this.#readAgain(),

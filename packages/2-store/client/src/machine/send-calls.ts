@@ -1,16 +1,13 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type FlotillaError, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, encodeClientCommand } from '@flotilla/protocol/internal';
 import type { Caller } from '../data/call.js';
 import { keyDestination } from '../data/destination.js';
 import type { CallOptions } from '../data/requests.js';
 import { ON_UNKNOWN, type Resend } from '../data/resend.js';
-import { isPassing } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
-import { wasUnreadable } from './open-telemetry.js';
 
 /** One request to an instance. */
 export interface InstanceRequest {
@@ -56,12 +53,12 @@ export async function sendCalls(
       : caller.send({ mode: consistency, name, command, to, options }, replyOf));
   } catch (error) {
     if (isStaleRun(error)) return STALE_REPLY;
-    throw isUnreadable(error) ? needsUpgrade(error) : error;
+    throw error;
   }
 }
 
 /**
- * Asks one of the questions that came with release 0.7. Resolves to its outcome, if the reply has one.
+ * Asks a member one of the questions of `Batch`. Resolves to its outcome, if the reply has one.
  *
  * @param near See `InstanceRequest`
  */
@@ -74,36 +71,10 @@ export async function askMember(
 ): Promise<Uint8Array | undefined> {
   const body = encodeBatch({ version: ANY_VERSION, ...batch });
   const name = batch.question === 'migrate' ? 'migrateAll' : 'a listing of instances';
-  try {
-    const reply = await sendCalls(sender, { kind: 'query', headKey, name, body, near }, options);
-    return reply.kind === 'bare' ? reply.outcome : undefined;
-  } catch (error) {
-    throw wasUnreadable(error)
-      ? notReady('find, migrateAll and listings with details work once all members run release 0.7')
-      : error;
-  }
+  const reply = await sendCalls(sender, { kind: 'query', headKey, name, body, near }, options);
+  return reply.kind === 'bare' ? reply.outcome : undefined;
 }
 
 function replyOf({ result }: { readonly result: Uint8Array }): Reply {
   return decodeReply(result);
-}
-
-/** A member of release 0.3 can read neither a batch nor the key of a named machine. */
-function isUnreadable(error: unknown): boolean {
-  if (!isFlotillaError(error) || error.outcome === 'unknown') return false;
-  return (
-    error.code === 'MalformedFrame' || (isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'key')
-  );
-}
-
-export function needsUpgrade(cause?: unknown): Error {
-  const reason = 'named machines, and calls from clients, work once all members run release 0.4';
-  return notReady(reason, { message: `${reason}; nothing was done`, cause });
-}
-
-/**
- * Whether a follower asks again. The engine retries a node that is not ready, so NotReady comes from `needsUpgrade`.
- */
-export function mayAskAgain(error: FlotillaError): boolean {
-  return isPassing(error) && error.code !== 'NotReady';
 }

@@ -1,6 +1,5 @@
 // The failed timers, effects and messages of all instances, for operators.
 import { utf8Encode } from '@flotilla/bytes';
-import { notReady } from '@flotilla/errors/internal';
 import {
   ANY_VERSION,
   type Call,
@@ -30,7 +29,6 @@ import type { Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions, ListWorkOptions, WorkItem } from './instances-api.js';
-import { wasUnreadable } from './open-telemetry.js';
 import { sendCalls } from './send-calls.js';
 
 export const WORK_STATES = ['waiting', 'parked', 'failed', 'handled'] as const;
@@ -114,11 +112,7 @@ export function orderOf(order: 'retry' | 'drop', id: string, force: boolean = fa
 export function retryOrDropBy({ sender }: CallerParts): Send {
   return async (headKey, calls, options) => {
     const body = encodeBatch({ version: ANY_VERSION, question: 'work', calls });
-    try {
-      const reply = await sendCalls(sender, { kind: 'call', headKey, name: 'retry or drop', body, near: 0 }, options);
-      return reply.kind === 'outcomes' ? reply.outcomes : [];
-    } catch (error) {
-      throw wasUnreadable(error) ? notReady('work can be retried or dropped once all members run release 0.6') : error;
-    }
+    const reply = await sendCalls(sender, { kind: 'call', headKey, name: 'retry or drop', body, near: 0 }, options);
+    return reply.kind === 'outcomes' ? reply.outcomes : [];
   };
 }

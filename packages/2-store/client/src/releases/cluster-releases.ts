@@ -1,4 +1,4 @@
-import { check, incompatibleVersion, invalidArgument, POSITIVE, record, TEXT } from '@flotilla/errors/internal';
+import { check, invalidArgument, POSITIVE, record, TEXT } from '@flotilla/errors/internal';
 import {
   DEPLOY_RECORD_PREFIX,
   DIRECTORY_KEYSPACE,
@@ -8,7 +8,6 @@ import {
   shownReleaseId,
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { ROLLOUTS_LEVEL } from '@flotilla/wire/internal';
 import type { AdminClient, NodeReport } from '../admin/admin-api.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { ScopedClient } from '../core/scoped-client.js';
@@ -78,7 +77,7 @@ async function change(parts: ReleaseParts, changed: Change, options: CallOptions
     const deploys = [];
     for await (const pair of client.scan({ prefix: DEPLOY_RECORD_PREFIX }, call)) deploys.push(pair);
     const reports = await reportsOf(client.admin, options);
-    checkCluster(reports, deploys.length);
+    checkCluster(deploys.length);
     const releases = deploys.flatMap((pair) =>
       releasesIn(pair.keyText().slice(DEPLOY_RECORD_PREFIX.length), pair.json(), reports),
     );
@@ -108,12 +107,7 @@ async function reportsOf(admin: AdminClient, { signal }: CallOptions): Promise<N
   return answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
 }
 
-function checkCluster(reports: readonly NodeReport[], databaseCount: number): void {
-  const level = Math.max(0, ...reports.map(({ clusterLevel = 0 }) => clusterLevel));
-  if (reports.length > 0 && level < ROLLOUTS_LEVEL) {
-    const message = `releases can be held and withdrawn from cluster level ${ROLLOUTS_LEVEL}, once all members run Flotilla 0.11`;
-    throw incompatibleVersion(`cluster level ${ROLLOUTS_LEVEL}`, `cluster level ${level}`, message);
-  }
+function checkCluster(databaseCount: number): void {
   if (databaseCount === 0)
     throw invalidArgument(
       'release',

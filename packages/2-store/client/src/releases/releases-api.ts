@@ -12,7 +12,7 @@ export interface RolloutState {
 
 /**
  * Limits which tenants meet a release of the databases. A member whose release is held or withdrawn keeps voting, but
- * is unready. Each call can be repeated. It rejects with IncompatibleVersion below cluster level 11.
+ * is unready. Each call can be repeated.
  */
 export interface Releases {
   /**

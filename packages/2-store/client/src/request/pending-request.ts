@@ -62,8 +62,6 @@ export interface RequestSpec {
   readonly near: number;
   /** See `Destination.splits`. */
   readonly splits?: number | undefined;
-  /** See `Destination.hasFallback`. */
-  readonly hasFallback?: boolean;
   /** See `Destination.waitMs`. */
   readonly waitMs?: number | undefined;
   /** See `Destination.runsCode`. */

@@ -10,7 +10,6 @@ import {
   noAnswer,
   noReplica,
   notMapped,
-  notUpgraded,
   withOutcome,
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
@@ -22,7 +21,7 @@ import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
 import { learnFromFailure, PROMPT_REDIRECTS, routeRequest } from './request-routing.js';
-import { exceedsWatches, failsBelowLevel3, failureKind, isBelowLevel3, limitWaitMs, mayRepeat } from './retry-rules.js';
+import { exceedsWatches, failureKind, limitWaitMs, mayRepeat } from './retry-rules.js';
 
 /** Dial timeout before the next node is tried, in ms. */
 const DIAL_ATTEMPT_MS = 1_000;
@@ -242,16 +241,6 @@ export class RequestEngine implements RequestOwner {
     if (error.code === 'SessionExpired' && request.session !== undefined) return this.#sessionExpired(request, error);
     if (isFlotillaError(error, 'WrongOwner') && request.spec.merged === undefined)
       return this.#wrongOwner(request, error);
-    if (
-      sent &&
-      isFlotillaError(error, 'IncompatibleVersion') &&
-      (request.spec.hasFallback === true || failsBelowLevel3(request.spec))
-    ) {
-      const refusal = notUpgraded(request.spec.operation, request.targetNode, error);
-      return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
-    }
-    if (request.spec.hasFallback === true && isBelowLevel3(error) && !request.uncertain)
-      return this.#reject(request, error);
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;

@@ -12,7 +12,7 @@ export function routeRequest(view: ClusterView, request: PendingRequest): NodeLi
   const { near, merged } = request.spec;
   if (merged !== undefined) {
     request.mayRelay = merged.mayRelay;
-    return merged.link.merges ? merged.link : undefined;
+    return merged.link.isOpen ? merged.link : undefined;
   }
   const { group, needsLeader: toLeader } = request;
   const nearLink = !toLeader && near !== 0 && request.attempts === 0 ? view.linkOf(near) : undefined;

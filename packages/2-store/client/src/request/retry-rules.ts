@@ -1,7 +1,6 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError, WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
-import { belowLevelReason, commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/protocol/internal';
 import { refusesClient } from '../client-errors.js';
-import type { RequestKind, RequestSpec } from './pending-request.js';
+import type { RequestKind } from './pending-request.js';
 
 /**
  * How a failed attempt is handled.
@@ -61,23 +60,6 @@ export function isPassing(error: FlotillaError): boolean {
  */
 export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
   return kind !== 'write' || inSession;
-}
-
-/**
- * Whether one node of an older release proves that a request cannot succeed. Calls of a machine wait for the upgrade.
- */
-export function failsBelowLevel3({ command, expects }: RequestSpec): boolean {
-  return commandVersion(command) === LEVEL_3_COMMAND_VERSION && expects !== 'call' && expects !== 'query';
-}
-
-/** Whether a node of this release has refused a command because the cluster is below level 3. */
-export function isBelowLevel3(error: unknown): boolean {
-  return isBelowLevel(error, LEVEL_3_COMMAND_VERSION);
-}
-
-/** Whether a node has refused a command of this version because of the cluster's level. */
-export function isBelowLevel(error: unknown, version: number): boolean {
-  return isFlotillaError(error, 'NotReady') && error.details.reason === belowLevelReason(version);
 }
 
 /** Whether a server has refused because the subject of the client's token has too many of these open. */

@@ -234,8 +234,7 @@ export class GroupWatch {
 
   #legFor(route: WatchRoute): WatchLeg {
     const { link, mayRelay, isOnOwnServer } = route;
-    // A link that is being dialled refuses a merged watch if its server turns out to be older.
-    const isMerged = this.#next.size > 1 && (link.merges || !link.isOpen);
+    const isMerged = this.#next.size > 1;
     for (const leg of isMerged ? this.#legs : []) {
       if (leg.isMerged && leg.link === link && leg.mayRelay === mayRelay && leg.isOnOwnServer === isOnOwnServer)
         return leg;

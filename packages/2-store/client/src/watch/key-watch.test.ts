@@ -313,10 +313,13 @@ describe('a watch', () => {
     expect(() => client.watch({ prefix: 'k' }, { startRevision: 3 })).toThrow('InvalidArgument');
     const watch = client.watch({ prefix: 'k' });
     expect(() => client.watch('k')).toThrow('Overloaded');
-    await cluster.world.runUntil(() => cluster.node(1).watches.size === 3);
+    await cluster.world.runUntil(() => cluster.node(1).watches.size === 1);
     for (const [id, { connection }] of cluster.node(1).watches) {
-      expect(watch.cursor).toBeUndefined();
-      cluster.node(1).send(connection, (writer) => writer.watchStarted(id, 1 + id));
+      for (const group of [1, 2, 3]) {
+        await cluster.world.advance(5);
+        expect(watch.cursor).toBeUndefined();
+        cluster.node(1).send(connection, (writer) => writer.watchStarted(id, 1 + group, group));
+      }
     }
     await cluster.settle(watch.started);
     expect(watch.cursor).toBeDefined();

@@ -1,5 +1,5 @@
 import type { Watch, WatchBatch } from '@flotilla/client';
-import { type Cursor, decodeCursor, encodeCursor, encodeShortCursor, FeatureLevel } from '@flotilla/protocol/internal';
+import { type Cursor, decodeCursor, encodeCursor, encodeShortCursor } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { jsonLine } from '../exchange.js';
 import { type Route, route } from '../route.js';
@@ -24,7 +24,7 @@ export const WATCH_ROUTE: Route = route({
   }),
   headers: { 'last-event-id': described(v.string(), 'Resumes after this event. It overrides the start in the URL.') },
   answer: 'events',
-  async run({ request, visitor, db, input, level }) {
+  async run({ request, visitor, db, input }) {
     const selector = selectorInUrl(input);
     const cursor = request.header('last-event-id') || input.cursor;
     const start = cursor === undefined ? given({ startRevision: input.startRevision }) : { cursor };
@@ -32,9 +32,7 @@ export const WATCH_ROUTE: Route = route({
       const watch = db.watch(selector, { ...start, ...given({ prevKv: input.prevKv }), ...options });
       await watch.started;
       const isLong = (watch.cursor as string).length > LONG_CURSOR_CHARACTERS;
-      // The reader may resume on any server, so all must know the short form.
-      const mayShorten = isLong && (await level.isAtLeast(FeatureLevel.shortCursors).catch(() => false));
-      return new WatchEvents(watch, mayShorten ? encodeShortCursor : encodeCursor);
+      return new WatchEvents(watch, isLong ? encodeShortCursor : encodeCursor);
     });
   },
 });

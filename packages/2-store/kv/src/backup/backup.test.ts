@@ -199,7 +199,7 @@ describe('a restored group', () => {
       yield* pages[0]!.pages;
     }
     const machine = new KvStateMachine();
-    await machine.restore(new RestoredState(9, pairs()).snapshot().read());
+    await machine.restore(new RestoredState(9, pairs(), 0, 0).snapshot().read());
     const { store } = machine;
     expect(store.revision).toBe(9 + SKIPPED_REVISIONS);
     expect(store.latest('\0b')).toMatchObject({ create: 2, mod: 9, version: 1 });

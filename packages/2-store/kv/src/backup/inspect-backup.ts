@@ -34,8 +34,6 @@ export interface BackupContent {
   readonly expiringKeys: number;
   /** Keys whose time has ended by now, which a restore leaves out. */
   readonly expiredKeys: number;
-  /** Whether a restore keeps keys that expire, or named keyspaces. */
-  readonly needsLevel3: boolean;
 }
 
 /** Counts the pairs of one group. */
@@ -97,6 +95,5 @@ export async function inspectBackup(parts: BackupParts, nowMs: number): Promise<
     keysWithLeases: sum(groups, ({ fates }) => fates.leased),
     expiringKeys: sum(groups, ({ expiringKeys }) => expiringKeys),
     expiredKeys: sum(groups, ({ fates }) => fates.expired),
-    needsLevel3: groups.some(({ filter }) => filter.needsLevel3),
   };
 }

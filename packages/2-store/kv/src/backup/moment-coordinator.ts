@@ -2,7 +2,6 @@ import { type Peers, servicesOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { Moment } from '@flotilla/protocol/internal';
 import { offspringOf, routedGroups, type RoutingTable } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { quorumLost } from '../endpoint/refusals.js';
 import type { MomentContext, MomentParticipant } from './moment-participant.js';
 import {
@@ -14,7 +13,7 @@ import {
   type MomentPart,
   type RoutedGroup,
 } from './moment-requests.js';
-import { tooOld } from './too-old.js';
+import { noMoments } from './no-moments.js';
 
 /** A pause may last this long, in ms, plus a multiple of the time that the check took, which shows the distances. */
 const PAUSE_MS = 250;
@@ -39,7 +38,7 @@ export class MomentCoordinator {
     this.#participant = participant;
   }
 
-  /** Makes one attempt. Rejects with IncompatibleVersion if a leader is too old; after other errors, try again. */
+  /** Makes one attempt. Rejects with IncompatibleVersion on a custom node; after other errors, try again. */
   async find(signal: AbortSignal): Promise<Moment> {
     const { node, runtime } = this.#context;
     const routing = node.routing();
@@ -79,7 +78,7 @@ export class MomentCoordinator {
     this.#participant.keep(part);
     for (const peer of peers.connected()) {
       // A server that misses it gets the next one, or its pins expire.
-      if (!isTooOld(peers, peer)) peers.call(peer, KEEP_MOMENT, part).catch(() => undefined);
+      peers.call(peer, KEEP_MOMENT, part).catch(() => undefined);
     }
   }
 
@@ -88,8 +87,8 @@ export class MomentCoordinator {
    * would depend on the leaders alone. One that does not answer in time is left out.
    */
   async #keepFiles(part: MomentPart, timeoutMs: number): Promise<void> {
-    const [{ node, groups }, peers] = [this.#context, this.#peers];
-    if (groups.calls?.keepFiles === undefined || !node.mayUse(FeatureLevel.databases)) return;
+    const [{ groups }, peers] = [this.#context, this.#peers];
+    if (groups.calls?.keepFiles === undefined) return;
     this.#participant.keepEarly(part);
     const others = peers.connected().filter((peer) => peers.isAlive(peer));
     await Promise.allSettled(
@@ -100,8 +99,7 @@ export class MomentCoordinator {
   get #peers(): Peers {
     const { node } = this.#context;
     const services = servicesOf(node);
-    // A custom `EndpointNode` offers only the methods of earlier releases.
-    if (services === undefined) throw tooOld(node.nodeId);
+    if (services === undefined) throw noMoments(node.nodeId);
     if (services.peers === undefined) throw notReady('this server is still starting');
     return services.peers;
   }
@@ -114,7 +112,6 @@ export class MomentCoordinator {
     const byLeader = Map.groupBy(all, ({ group }) => {
       const leader = node.leaderHint(group)?.node;
       if (leader === undefined) throw quorumLost(node, group) ?? notReady(`no leader of group ${group} is known`);
-      if (isTooOld(peers, leader)) throw tooOld(leader);
       return leader;
     });
     return Array.from(byLeader, ([leader, groups]) => ({
@@ -130,9 +127,4 @@ function remoteLeader(peers: Peers, node: number): Leader {
     pause: (request, signal) => peers.call(node, PAUSE_WRITES, request, { signal }),
     confirm: (part, signal) => peers.call(node, CONFIRM_MOMENT, part, { signal }),
   };
-}
-
-/** These requests store nothing, so they need not wait until the whole cluster has reached the level. */
-function isTooOld(peers: Peers, node: number): boolean {
-  return (peers.understoodLevelOf(node) ?? Infinity) < FeatureLevel.exactBackups;
 }

@@ -15,7 +15,7 @@ import {
   type MomentPart,
   type RoutedGroup,
 } from './moment-requests.js';
-import { tooOld } from './too-old.js';
+import { noMoments } from './no-moments.js';
 
 /** No pause lasts longer, whatever its coordinator asks for, in ms. */
 const PAUSE_MS_MAX = 4_000;
@@ -62,7 +62,7 @@ export class MomentParticipant {
   get #services(): MemberServices {
     const { node } = this.#context;
     const services = servicesOf(node);
-    if (services === undefined) throw tooOld(node.nodeId);
+    if (services === undefined) throw noMoments(node.nodeId);
     return services;
   }
 

@@ -1,4 +1,4 @@
-// The requests between servers that find and keep the moment of a backup. They need `FeatureLevel.exactBackups`.
+// The requests between servers that find and keep the moment of a backup.
 import { flag, list, nothing, struct, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import type { GroupAtMoment, Moment } from '@flotilla/protocol/internal';
@@ -49,7 +49,7 @@ export const KEEP_MOMENT: RequestKind<MomentPart, undefined> = {
   answer: nothing,
 };
 
-/** Unlike `KEEP_MOMENT`, it does not end the pause. It needs `FeatureLevel.databases`. */
+/** Unlike `KEEP_MOMENT`, it does not end the pause.  */
 export const KEEP_FILES: RequestKind<MomentPart, undefined> = {
   id: RequestId.BackupKeepFiles,
   name: 'keep the files of a backup',

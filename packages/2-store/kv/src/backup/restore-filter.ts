@@ -16,8 +16,6 @@ const PREFIX_BYTES_MAX = 8;
  * Keys with a lease are left out, because their owners must lock or register again.
  */
 export class RestoreFilter {
-  /** Whether a pair that was kept expires, or belongs to a named keyspace. */
-  needsLevel3 = false;
   readonly #nowMs: number;
   /** The named keyspace whose empty key came last. Without that key, a keyspace was being dropped. */
   #usable = 0;
@@ -36,7 +34,6 @@ export class RestoreFilter {
     // The lock of automatic backups is not the user's, so a restore does not report it.
     if (lease !== 0) return keyspace === upkeepKeyspace(1) ? 'dropped' : 'leased';
     if (expiresAt !== undefined && expiresAt <= this.#nowMs) return 'expired';
-    this.needsLevel3 ||= isNamed || expiresAt !== undefined;
     return 'kept';
   }
 }

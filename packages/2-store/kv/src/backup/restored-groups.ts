@@ -1,6 +1,5 @@
 import { type RestoreClusterOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster/internal';
 import type { StoredPair } from '@flotilla/protocol/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { BackupPart } from './backup-reader.js';
 import type { BackupContent } from './inspect-backup.js';
 import { RestoredState } from './restored-state.js';
@@ -18,14 +17,6 @@ interface RestoredGroupsOptions {
   readonly votersOf: (group: number) => readonly number[];
   /** Makes the state of a group that has more than a store. It must read all parts. */
   readonly around?: (parts: GroupParts, storeOf: (pairs: Pairs) => StateMachine) => StateMachine;
-}
-
-/** The cluster level that the restored keys need from the start. */
-export function restoredLevel({ head, expiringKeys, expiredKeys, needsLevel3 }: BackupContent): number {
-  if (head.hasDatabases === true) return FeatureLevel.databases;
-  if (head.hasTenants === true) return FeatureLevel.tenants;
-  if (expiringKeys > expiredKeys) return FeatureLevel.strictExpiry;
-  return needsLevel3 ? FeatureLevel.namedKeyspaces : 1;
 }
 
 /**
@@ -48,14 +39,7 @@ export async function* restoredGroups(
     if (next.value.kind === 'group' && kept.has(place++)) {
       const { group, revision } = next.value;
       const voters = votersOf(group);
-      // The blocks of tenants may have pairs that expire too.
-      const needsLevel3 = content.needsLevel3 || content.head.hasTenants === true;
-      const time = {
-        nowMs,
-        needsLevel3,
-        countsDowntime: needsLevel3 && restoredLevel(content) >= FeatureLevel.strictExpiry,
-      };
-      const state = around(partsOfGroup(), (pairs) => new RestoredState(revision, pairs, floor, time));
+      const state = around(partsOfGroup(), (pairs) => new RestoredState(revision, pairs, floor, nowMs));
       yield { group, voters, state: new SessionStateMachine(state).snapshot() };
     } else next = await parts.next();
   }

@@ -14,16 +14,6 @@ const FIRST_TIME_MS = 1;
 /** The part of `KEY_BYTES` that is on the heap, when the leaves of the index are full. */
 const KEY_HEAP_BYTES = 2;
 
-/** What a restore knows about time. All its groups and replicas get the same. */
-interface RestoreTime {
-  /** The wall clock. */
-  readonly nowMs: number;
-  /** Must be true if a key outlives `nowMs`. Only at cluster level 3 does a group keep time. */
-  readonly needsLevel3: boolean;
-  /** Whether the time from `nowMs` until the servers start counts for keys. That needs cluster level 4. */
-  readonly countsDowntime?: boolean;
-}
-
 /** The count and total size of a set of pairs. */
 export interface PairCount {
   readonly keys: number;
@@ -49,21 +39,16 @@ export function restoredMemory({ keys, keyBytes, valueBytes }: PairCount): KvSto
 export class RestoredState implements StateMachine {
   readonly #revision: number;
   readonly #pairs: AsyncIterable<readonly StoredPair[]>;
-  readonly #time: RestoreTime;
+  readonly #nowMs: number;
 
   /**
    * @param revision - The group's revision in the backup
    * @param pairs - In the order of stored keys
    * @param floor - See `revisionFloor`
-   * @param time - By default, all keys that expire are left out
+   * @param nowMs - The wall clock at the restore, which is the same for all its groups and replicas
    */
-  constructor(
-    revision: number,
-    pairs: AsyncIterable<readonly StoredPair[]>,
-    floor: number = 0,
-    time: RestoreTime = { nowMs: Infinity, needsLevel3: false },
-  ) {
-    this.#time = time;
+  constructor(revision: number, pairs: AsyncIterable<readonly StoredPair[]>, floor: number, nowMs: number) {
+    this.#nowMs = nowMs;
     this.#revision = revisionAfterLoss(revision, floor);
     this.#pairs = pairs;
   }
@@ -73,11 +58,10 @@ export class RestoredState implements StateMachine {
   }
 
   async *#read(): AsyncGenerator<Uint8Array, void, undefined> {
-    const { nowMs, needsLevel3, countsDowntime = false } = this.#time;
-    const keyTime = countsDowntime
-      ? { loggedMs: FIRST_TIME_MS, origins: [{ node: 0, wallClockMs: Math.ceil(nowMs) }] }
-      : undefined;
-    const writer = new SnapshotWriter(this.#revision, this.#revision, false, needsLevel3 ? FIRST_TIME_MS : 0, keyTime);
+    const nowMs = this.#nowMs;
+    // The time until the servers start counts for keys that expire.
+    const keyTime = { loggedMs: FIRST_TIME_MS, origins: [{ node: 0, wallClockMs: Math.ceil(nowMs) }] };
+    const writer = new SnapshotWriter(this.#revision, this.#revision, false, FIRST_TIME_MS, keyTime);
     const filter = new RestoreFilter(nowMs);
     for await (const pairs of this.#pairs) {
       for (const pair of pairs) {

@@ -14,7 +14,6 @@ import {
 } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HostBackups } from '../backup/host-backups.js';
 import type { MomentCoordinator } from '../backup/moment-coordinator.js';
 import type { Erasure } from '../erasure/erasure.js';
@@ -79,7 +78,7 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   },
   backupKeep: ({ moments }, { id, groups }) => moments.keep({ id, groups }),
   backupRecord: async ({ node, runtime }, wait) => {
-    if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
+    await recordBackup(node, Math.floor(runtime.wallClock()), wait);
     reportEvent(node, { name: 'backup.completed' });
   },
   backupNow: ({ backups }, { signal }) => backups.now(signal),

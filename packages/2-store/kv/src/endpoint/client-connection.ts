@@ -1,3 +1,4 @@
+import { gateRefusal } from '@flotilla/cluster/internal';
 import {
   FlotillaError,
   invalidArgument,
@@ -284,7 +285,10 @@ export class ClientConnection implements Requester, WaitingClient {
   }
 
   #watch(message: WatchMessage, mayRelay: boolean): void {
-    const refusal = this.#services.adminOnly === true ? noKeys() : this.#refusalOfAnotherWatch();
+    const refusal =
+      this.#services.adminOnly === true
+        ? noKeys()
+        : (gateRefusal(this.#services.node) ?? this.#refusalOfAnotherWatch());
     this.#watches.open(message, mayRelay, refusal);
     this.#services.waiting.add(this);
   }

@@ -1,6 +1,5 @@
 import type { LeaderChange } from '@flotilla/cluster';
 import type { Command } from '@flotilla/protocol';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { meetsDueKeys } from '../expiry/due-keys.js';
 import { CLOCK_TOLERANCE_MS } from '../expiry/key-clock.js';
 import { needsKeyTime } from '../expiry/key-expiry.js';
@@ -22,8 +21,7 @@ const LOOKS_MAX = 12;
 const LOOK_MS = 20;
 
 /**
- * Keeps the time of keys in all groups of this node, and keeps requests away from keys that are due. Below cluster
- * level 4 it holds nothing back: keys then expire by the clock of leases, and `LeaseKeeper` deletes them.
+ * Keeps the time of keys in all groups of this node, and keeps requests away from keys that are due.
  */
 export class ExpiryKeeper {
   readonly #context: EndpointContext;
@@ -36,7 +34,7 @@ export class ExpiryKeeper {
     const { node, groups, runtime } = context;
     this.#context = context;
     this.#leases = leases;
-    const checkAll = (): void => this.#led.forEach((_, group) => this.#leaderOf(group)?.check());
+    const checkAll = (): void => this.#led.forEach((leader) => leader.check());
     this.#time = new RunningTime(runtime, checkAll, STALL_MS_MAX);
     for (const [, machine] of machinesOf(groups)) this.#listen(machine);
     this.#unlisten = groups.onOpened((_group, machine) => this.#listen(machine));
@@ -48,7 +46,7 @@ export class ExpiryKeeper {
     const applied = (): void => {
       const { time, size } = machine.store.expiring;
       if (time !== undefined) time.appliedAt ??= this.#time.now();
-      // The ticks will notice when the cluster reaches level 4.
+      // Keys from cluster level 3 have no time of their own yet. A tick of the leader logs one.
       else if (size > 0) this.#time.start();
     };
     applied();
@@ -81,13 +79,6 @@ export class ExpiryKeeper {
     this.#led.get(group)?.membersChanged();
   }
 
-  /** A logged time of keys proves the cluster level, even if this node has not learned it yet. */
-  #leaderOf(group: number): ExpiryLeader | undefined {
-    const { node, groups } = this.#context;
-    const isStrict = node.mayUse(FeatureLevel.strictExpiry) || groups.machine(group)?.store.expiring.time !== undefined;
-    return isStrict ? this.#led.get(group) : undefined;
-  }
-
   /** The time of a group's keys. It is never ahead. */
   timeOf(group: number, store: KvStore): number {
     return this.#led.get(group)?.timeMs ?? this.#provenTimeOf(store);
@@ -108,12 +99,12 @@ export class ExpiryKeeper {
   /** The time for a command that may be proposed now. @throws {FlotillaError} NotLeader, NotReady */
   timeForLog(group: number, { operation }: Command): NonNullable<Command['time']> {
     const time = this.#leases.timeForLog(group);
-    return needsKeyTime(operation) ? { ...time, keyTimeMs: this.#leaderOf(group)?.timeMs } : time;
+    return needsKeyTime(operation) ? { ...time, keyTimeMs: this.#led.get(group)?.timeMs } : time;
   }
 
   /** Whether a command may be proposed now. If not, pass it to `holdWrite`. */
   mayWrite(group: number, command: Command): boolean {
-    return this.#leaderOf(group)?.isClear('write', command) !== false;
+    return this.#led.get(group)?.isClear('write', command) !== false;
   }
 
   holdWrite(group: number, request: ExpiryRequest): void {
@@ -124,7 +115,7 @@ export class ExpiryKeeper {
    * Lets a read that has its read index go on once it meets no due key. A follower gives up soon, and names the leader.
    */
   beforeRead(group: number, request: ExpiryRequest): void {
-    const leader = this.#leaderOf(group);
+    const leader = this.#led.get(group);
     if (leader !== undefined) return leader.hold('read', request);
     const { command, proceed } = request;
     this.#awaitDeletion(group, command, (isGone) => proceed(isGone ? undefined : this.#context.leaders.refusal(group)));

@@ -231,8 +231,7 @@ function* pinnedVersions({ index, includes }: StoreContents, from: string): Gene
 }
 
 function readerTooOld(): FlotillaError<'IncompatibleVersion'> {
-  const message =
-    'the group has keys that expire, which this program would copy without their expiry. Use release 0.3 or later';
+  const message = 'the group has keys that expire, which this program would copy without their expiry';
   return incompatibleVersion('0.3', '0.2', message);
 }
 

@@ -4,7 +4,6 @@ import { isMovableKeyspace } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { mayReadMap } from '../access/connection-gate.js';
 import { type AccessSources, EndpointAccess } from '../access/endpoint-access.js';
 import { type HostBackups, NO_BACKUPS } from '../backup/host-backups.js';
@@ -133,7 +132,6 @@ export class KvEndpoint implements AsyncDisposable {
         else if (isMovableKeyspace(keyspace)) traffic?.count(group, keyspace, runtime.now());
       },
     };
-    groups.mayUseLeases = () => node.mayUse(FeatureLevel.leases);
     this.#leases = new LeaseKeeper(context);
     this.#expiry = new ExpiryKeeper(context, this.#leases);
     const reads = new Reads(context, this.#leases, this.#expiry);

@@ -3,7 +3,7 @@ import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, type LeaseListAnswer, type LeaseState } from '@flotilla/protocol';
 import { fromOneByteString, keyspacePrefixLength, LEASES_AT_ONCE_MAX } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
-import { encodeSessionEnvelope, FeatureLevel } from '@flotilla/wire/internal';
+import { encodeSessionEnvelope } from '@flotilla/wire/internal';
 import { groupTimeAt, type Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
 import type { LeaseTable } from '../lease/lease-table.js';
@@ -29,7 +29,7 @@ interface LedGroup {
   readonly term: number;
   /** No entry of an earlier term has a higher index. */
   readonly electedAt: number;
-  /** Undefined until the group has leases or expiring keys, and the entries of earlier terms are applied. */
+  /** Undefined until the group has leases, and the entries of earlier terms are applied. */
   clock: LeaseClock | undefined;
   /** No request is made before this time. Infinity while one is in flight. */
   idleFrom: number;
@@ -43,8 +43,8 @@ interface LedGroup {
 }
 
 /**
- * Proposes the checkpoints and expiries of leases in the groups that this node leads, and below cluster level 4 those
- * of keys; the log decides. In all its groups it counts the time since the last checkpoint, in case it leads them next.
+ * Proposes the checkpoints and expiries of leases in the groups that this node leads; the log decides. In all its groups
+ * it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
   readonly #context: EndpointContext;
@@ -120,9 +120,7 @@ export class LeaseKeeper {
   }
 
   #needsClock(group: number): boolean {
-    const store = this.#context.groups.machine(group)?.store;
-    if (store === undefined) return false;
-    return store.leases.size > 0 || (store.expiring.size > 0 && store.expiring.time === undefined);
+    return (this.#context.groups.machine(group)?.store.leases.size ?? 0) > 0;
   }
 
   /** The time of a store's group, as far as this replica can prove it. */
@@ -196,9 +194,7 @@ export class LeaseKeeper {
 
   /** Returns true if a slow write must wait for the next checkpoint. A new leader first needs its clock. */
   #prepareLeases({ group, clock }: LedGroup): boolean {
-    if (clock !== undefined) return clock.beforeSlowWrite(this.#time.now());
-    const { groups, node } = this.#context;
-    return (groups.machine(group)?.store.leases.size ?? 0) > 0 && node.mayUse(FeatureLevel.leaseDeadlines);
+    return clock?.beforeSlowWrite(this.#time.now()) ?? this.#needsClock(group);
   }
 
   /**
@@ -235,8 +231,7 @@ export class LeaseKeeper {
     if (led?.term !== term || store === undefined) throw notLeader(group, this.#context.node.leaderHint(group));
     if (led.clock === undefined) {
       const now = this.#time.now();
-      const logsTime = (): boolean => this.#context.node.mayUse(FeatureLevel.leaseDeadlines);
-      led.clock = new LeaseClock(term, store, led.backlog, now, logsTime, () => this.#time.pausedMs);
+      led.clock = new LeaseClock(term, store.leases, led.backlog, now, () => this.#time.pausedMs);
       if (led.slowWrites.length > 0) {
         led.backlog.delayUntil(now);
         led.clock.beforeSlowWrite(now);

@@ -19,7 +19,7 @@ import type { Pin } from '../store/store-contents.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { Requester } from './pending-requests.js';
 import type { Reads } from './reads.js';
-import { checkListingLevel, groupNotFound } from './refusals.js';
+import { groupNotFound } from './refusals.js';
 import { belongsElsewhere, type ConnectionRelay } from './relay.js';
 import type { Metered } from './request-meter.js';
 
@@ -62,7 +62,6 @@ export class MergedRead {
     const { id, consistency, groups = [], command: bytes, decoded } = this.#message;
     try {
       const command = checked(decoded ?? decodeCommand(bytes), bytes.length);
-      checkListingLevel(this.#context.node, command.operation);
       const isElsewhere = ({ group }: GroupRead): boolean =>
         belongsElsewhere(this.#context, { ...this.#message, group });
       const relay = groups.some(isElsewhere) ? openRelay?.() : undefined;

@@ -1,25 +1,21 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded, toFlotillaError } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, REQUEST_BYTES_MAX } from '@flotilla/protocol';
 import {
   type CallOperation,
   checkCommand,
-  commandVersion,
   decodeCommand,
   GROUP_WIDE_VSHARD,
   invalidCommand,
   isErrorBody,
   keepingSearchesWhole,
-  LEVEL_3_COMMAND_VERSION,
-  LEVEL_4_COMMAND_VERSION,
   SHARDED_KEYSPACE,
   sparingReservedKeys,
   vshardOfCommand,
 } from '@flotilla/protocol/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
 import { noMachine } from '../state-machine/call-handler.js';
@@ -29,7 +25,7 @@ import type { FullNode } from './endpoint-node.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { LeaderCache } from './leader-cache.js';
 import type { LeaseKeeper } from './lease-keeper.js';
-import { belowLevel, checkOwner, storeFor, withCause } from './refusals.js';
+import { checkOwner, storeFor, withCause } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 import type { SessionTrimmer } from './session-trimmer.js';
@@ -236,8 +232,6 @@ export class Proposals implements ProposalSink {
     this.#operation = 'malformed';
     if (bytes.length > ENVELOPE_BYTES_MAX) throw requestTooLarge(bytes.length);
     const envelope = decodeSessionEnvelope(bytes);
-    if ('stamp' in envelope && !this.#node.mayUse(FeatureLevel.sessionStamps))
-      throw belowLevel(this.#node, FeatureLevel.sessionStamps);
     if (envelope.kind === 'register' || envelope.kind === 'expire') {
       this.#operation = 'session';
       return undefined;
@@ -245,24 +239,8 @@ export class Proposals implements ProposalSink {
     const command = decodeCommand(envelope.command);
     this.#operation = meteredOperation(command.operation.kind);
     checkCommand(command, envelope.command.length);
-    if (command.operation.kind === 'leaseExpire')
-      throw invalidCommand('operation', 'leases are expired by their leader');
-    if (command.operation.kind === 'query') throw invalidCommand('operation', 'a query is read, not proposed');
-    if (command.operation.kind === 'range' && command.operation.listing !== undefined)
-      throw invalidCommand('operation', 'a listing is read, not proposed');
-    if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
+    checkProposable(command);
     this.#groups.files?.checkWrite(command, group);
-    // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
-    const level = commandVersion(envelope.command) ?? 0;
-    const isCheckedHere =
-      level >= (command.operation.kind === 'call' ? LEVEL_4_COMMAND_VERSION : LEVEL_3_COMMAND_VERSION);
-    if (isCheckedHere && !this.#node.mayUse(level)) throw belowLevel(this.#node, level);
-    if (
-      envelope.kind === 'command' &&
-      envelope.opens !== undefined &&
-      !this.#node.mayUse(FeatureLevel.sessionGenerations)
-    )
-      throw belowLevel(this.#node, FeatureLevel.sessionGenerations);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
     this.#countRequest(group, command.keyspace, vshard);
@@ -276,17 +254,12 @@ export class Proposals implements ProposalSink {
 
   /** The command with what the leader adds to it; the same object if it goes into the log as it is. */
   #forLog(group: number, sent: Command): Command {
-    const node = this.#node;
-    let command = sent;
-    if (node.mayUse(FeatureLevel.reservedKeys)) command = sparingReservedKeys(command) ?? command;
-    if (node.mayUse(FeatureLevel.listings))
-      command = keepingSearchesWhole(command, node.mayUse(FeatureLevel.importNotes)) ?? command;
-    else if (keepingSearchesWhole(command) !== undefined && this.#groups.calls?.awaitsLevel?.() === true)
-      throw notReady(`the cluster is about to reach level ${FeatureLevel.listings}`);
-    if (node.mayUse(FeatureLevel.leaseDeadlines)) command = withExactTtl(command) ?? command;
+    let command = sparingReservedKeys(sent) ?? sent;
+    command = keepingSearchesWhole(command) ?? command;
+    command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))
       command = { ...command, time: this.#expiry.timeForLog(group, command) };
-    const store = node.mayUse(FeatureLevel.growthChecks) ? this.#groups.machine(group)?.store : undefined;
+    const store = this.#groups.machine(group)?.store;
     const fullQuota = store && this.#groups.quota.forLog(group, command, store);
     return fullQuota === undefined ? command : { ...command, fullQuota };
   }
@@ -310,6 +283,16 @@ export class Proposals implements ProposalSink {
     waiting.requester.fail(waiting.id, refusal);
     if (waiting.isAdmitted) this.#admission.ended(waiting);
   }
+}
+
+/** @throws {FlotillaError} InvalidArgument for a command that no client may propose */
+function checkProposable(command: Command): void {
+  const { operation } = command;
+  if (operation.kind === 'leaseExpire') throw invalidCommand('operation', 'leases are expired by their leader');
+  if (operation.kind === 'query') throw invalidCommand('operation', 'a query is read, not proposed');
+  if (operation.kind === 'range' && operation.listing !== undefined)
+    throw invalidCommand('operation', 'a listing is read, not proposed');
+  if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
 }
 
 function requestTooLarge(length: number): FlotillaError {

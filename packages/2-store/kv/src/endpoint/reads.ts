@@ -1,3 +1,4 @@
+import { gateRefusal } from '@flotilla/cluster/internal';
 import type { ReadSink } from '@flotilla/cluster';
 import { aborted, type FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { Command, CommandAnswer, LeaseReadOperation, RangeOperation } from '@flotilla/protocol';
@@ -24,7 +25,7 @@ import { type EndpointContext } from './endpoint-context.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import { LongScans } from './long-scans.js';
-import { checkListingLevel, checkOwner, diskStuck, withCause, storeFor, groupStopped, quorumLost } from './refusals.js';
+import { checkOwner, diskStuck, withCause, storeFor, groupStopped, quorumLost } from './refusals.js';
 import { type Metered, meteredOperation } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 
@@ -128,7 +129,6 @@ export class Reads implements ReadSink {
     ) {
       throw invalidCommand('operation', 'only ranges, queries and leases can be read; propose what writes');
     }
-    if (query.kind === 'range') checkListingLevel(this.#context.node, query);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#context.node, group, keyspace, vshard);
     this.#context.countRequest(group, keyspace, vshard);
@@ -158,11 +158,13 @@ export class Reads implements ReadSink {
    * Stale reads wait until the log is replayed, or they would go far back in time after a restart. The leader supplies
    * the commit index. Without a leader, the replica uses its stored one.
    *
-   * @throws {FlotillaError} NotReady until then, GroupNotFound
+   * @throws {FlotillaError} NotReady until then, and until the cluster serves; GroupNotFound
    */
   checkReplayed(group: number): void {
     if (this.#replayed.has(group)) return;
     const { node, leaders, runtime } = this.#context;
+    const refusal = gateRefusal(node);
+    if (refusal !== undefined) throw refusal;
     const { commitIndex, appliedIndex } = node.groupStatus(group);
     const isLeaderless = runtime.now() - this.#startedAt >= LEADERLESS_MS && quorumLost(node, group) !== undefined;
     const knowsCommitIndex = leaders.hasSeenLeader(group) || isLeaderless;

@@ -1,14 +1,7 @@
-import { servicesOf } from '@flotilla/cluster/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, malformedFrame, notReady } from '@flotilla/errors/internal';
-import type { Command, RangeOperation } from '@flotilla/protocol';
-import {
-  belowLevelReason,
-  FeatureLevel,
-  groupOfKeyspace,
-  invalidCommand,
-  isMovableKeyspace,
-} from '@flotilla/protocol/internal';
+import { notReady } from '@flotilla/errors/internal';
+import type { Command } from '@flotilla/protocol';
+import { groupOfKeyspace, invalidCommand, isMovableKeyspace } from '@flotilla/protocol/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import { checkOwnership, keyspaceElsewhere } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
@@ -64,22 +57,6 @@ export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
   return quorumLost(node, error.details.group) ?? error;
 }
 
-/**
- * Clients retry NotReady, since a new cluster reaches the level within moments. With an older member, waiting is
- * futile.
- */
-export function belowLevel(node: FullNode, needed: number): FlotillaError {
-  const reason = belowLevelReason(needed);
-  for (const { id, state } of node.topology().nodes.values()) {
-    const level = servicesOf(node)?.peers?.understoodLevelOf(id) ?? needed;
-    if (level >= needed || state === 'decommissioned') continue;
-    const message = `${reason}, and node ${id} stays at level ${level}. Upgrade all nodes, without maxClusterLevel; nothing was done`;
-    return incompatibleVersion(String(needed), String(level), message);
-  }
-  const message = `${reason}, which a cluster reaches soon after all its nodes run this release: see flotilla status`;
-  return notReady(reason, { message });
-}
-
 /** This node applies nothing new, so its reads would stay stale. */
 export function diskStuck(): FlotillaError<'NotReady'> {
   const message = 'the disk of this node is full or hangs, so that it falls behind; go to another replica';
@@ -128,10 +105,4 @@ export function storeFor(groups: KvGroups, group: number, command: Command): KvS
   if (store === undefined) throw groupNotFound(group);
   checkOwnership(store.splits, command);
   return store;
-}
-
-/** Refuses a listing as a server of release 0.7 does. Its next page might go to one. @throws {FlotillaError} */
-export function checkListingLevel(node: Pick<FullNode, 'mayUse'>, { listing }: RangeOperation): void {
-  if (listing === undefined || node.mayUse(FeatureLevel.listings)) return;
-  throw malformedFrame(`a listing needs cluster level ${FeatureLevel.listings}`);
 }

@@ -1,4 +1,4 @@
-// The requests between servers that erase deleted data. They need `FeatureLevel.erasure`.
+// The requests between servers that erase deleted data.
 import { flag, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { type ErasureTarget, type MissedReplica, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';

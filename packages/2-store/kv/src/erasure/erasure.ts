@@ -9,7 +9,6 @@ import { notReady, shutdown, toFlotillaError } from '@flotilla/errors/internal';
 import { type ErasureReport, invalidCommand } from '@flotilla/protocol/internal';
 import { offspringOf, routedGroups } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { ERASE_FILES, ERASE_HISTORY, type ErasedHistory } from './erasure-requests.js';
 import { HistoryErasure } from './history-erasure.js';
@@ -170,8 +169,6 @@ const NO_GROUP = { group: -1 };
 
 function checkReachable(peers: Peers, member: number): void {
   if (!peers.isReachable(member)) throw notReady(`member ${member} does not answer`);
-  if ((peers.understoodLevelOf(member) ?? Infinity) < FeatureLevel.erasure)
-    throw notReady(`member ${member} runs a release before 0.8`);
 }
 
 function reportOf(missed: readonly Missed[]): ErasureReport {

@@ -3,7 +3,7 @@ import { encodeResultErasure, type MemberServices } from '@flotilla/cluster/inte
 import { notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, keyspacePrefix, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
-import { encodeSessionEnvelope, type ExpiredSession, FeatureLevel } from '@flotilla/wire/internal';
+import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { hasCompactedVersions } from '../endpoint/history-compactor.js';
@@ -101,14 +101,10 @@ export class HistoryErasure {
     );
   }
 
-  /** Beside older members, it can only end the sessions that have not gone on. */
   async #eraseResults(group: number, all: readonly ExpiredSession[]): Promise<void> {
     for (let at = 0; at < all.length; at += SESSIONS_AT_ONCE_MAX) {
       const sessions = all.slice(at, at + SESSIONS_AT_ONCE_MAX);
-      const entry = this.#context.node.mayUse(FeatureLevel.erasure)
-        ? encodeResultErasure(sessions)
-        : encodeSessionEnvelope({ kind: 'expire', sessions });
-      await this.#submit(group, entry);
+      await this.#submit(group, encodeResultErasure(sessions));
     }
   }
 

@@ -16,7 +16,6 @@ function member(limit = 1_000) {
   const stopped = new AbortController();
   const node = {
     nodeId: 1,
-    mayUse: () => true,
     routing: () => ({ groups: new Map([[1, { voters: [1, 2] }]]) }),
     submitRead: (_: number, read: (typeof reads)[0]) => void reads.push(read),
   };

@@ -4,7 +4,6 @@
 import { type MemberServices, Semaphore } from '@flotilla/cluster/internal';
 import type { ErrorCode } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import type { RewriteBudget } from '../state-machine/call-handler.js';
 import { CLAIM_QUOTA, type ClaimAnswer, type QuotaClaim } from './erasure-requests.js';
@@ -96,7 +95,7 @@ export class RewriteBudgets {
   /** Resolves to the answers of this node, and of the other replicas that give one. */
   async #claim(claim: QuotaClaim): Promise<ClaimAnswer[]> {
     const { node } = this.#context;
-    const peers = node.mayUse(FeatureLevel.erasure) ? this.#services?.peers : undefined;
+    const peers = this.#services?.peers;
     const own = this.#answer(claim);
     if (peers === undefined) return [own];
     const { voters = [], learners = [] } = node.routing().groups.get(claim.group) ?? {};

@@ -2,7 +2,7 @@ import type { ClockOrigin } from '@flotilla/protocol/internal';
 import type { GroupTime } from '../lease/lease.js';
 
 /**
- * The clock by which the keys of a group expire, from cluster level 4 on. It starts at the group's time, and is logged
+ * The clock by which the keys of a group expire. It starts at the group's time, and is logged
  * and advanced in the same way. But keys have no keep-alives that a stall could delay, so it also counts stalls, and
  * the downtime that the wall clocks of a majority show.
  */

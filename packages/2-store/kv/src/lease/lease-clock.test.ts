@@ -7,7 +7,7 @@ import { LogBacklog } from './log-backlog.js';
 /** A leader that takes over at `since`. `pass` applies the checkpoints that are due, and `write` is a slow write. */
 function lead(store: KvStore, since: number, pausedMs = () => 0) {
   const backlog = new LogBacklog();
-  const clock = new LeaseClock(since + 1, store, backlog, since, () => true, pausedMs);
+  const clock = new LeaseClock(since + 1, store.leases, backlog, since, pausedMs);
   const pass = (now: number): string[] => {
     const due = clock.takeDue(now);
     for (const operation of due) if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);

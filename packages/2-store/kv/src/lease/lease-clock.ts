@@ -1,14 +1,12 @@
 import type { LeaseExpireOperation } from '@flotilla/protocol';
 import { type LeaseCheckpointOperation, LEASES_AT_ONCE_MAX, NO_DEADLINE } from '@flotilla/protocol/internal';
 import { Heap } from '@flotilla/runtime/internal';
-import type { ExpiringKeys } from '../expiry/expiring-keys.js';
-import { CHECKPOINT_KEYS_MAX, ROUND_KEYS_MAX } from '../expiry/key-expiry.js';
-import type { KvStore } from '../store/kv-store.js';
 import { EarlyEnds } from './early-ends.js';
 import { groupTimeAt, type Lease, POSTPONED_MS_MIN, POSTPONED_TTL_MS_MAX } from './lease.js';
 import { expiriesOf } from './lease-expiries.js';
 import type { LeaseTable } from './lease-table.js';
 import type { LogBacklog } from './log-backlog.js';
+import { type Change, PendingCheckpoints } from './pending-checkpoints.js';
 
 /** The deadline of a new lease is logged after this long, in ms. Most locks are released before. */
 const GRANT_DELAY_MS = 500;
@@ -16,8 +14,6 @@ const GRANT_DELAY_MS = 500;
 const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
-/** By how much the clock of another server may run faster. */
-const DRIFT_MAX = 1 / 9;
 /** A deadline that is late by less than this is left as it is (ms). */
 const EARLY_MS_MIN = 250;
 /** One that is late by this share of the time to live, and by a second, is corrected in the log. */
@@ -34,9 +30,6 @@ export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 /** The checkpoint that must be applied before a keep-alive takes effect. */
 export type AwaitedCheckpoint = 'none' | 'in flight' | 'next';
 
-/** What a checkpoint does to a lease: it drops its deadline, logs its end, or logs a later time. */
-type Change = 'drop' | 'exact' | 'postpone';
-
 /** A lease whose deadline was dropped for a backlog. It needs one again at `dueAt`, unless it is kept alive. */
 interface DroppedLease {
   readonly lease: Lease;
@@ -46,7 +39,7 @@ interface DroppedLease {
 }
 
 /**
- * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's
+ * Decides when the leases of a group expire, during one term of this node's leadership. Times are the node's
  * running time. docs/internals/leases.md says why no lease ends early, and how late one can end.
  *
  * A lease with a deadline expires then under any leader, so a keep-alive that reaches beyond it must be logged before
@@ -56,51 +49,26 @@ interface DroppedLease {
 export class LeaseClock {
   readonly #term: number;
   readonly #leases: LeaseTable;
-  readonly #expiring: ExpiringKeys;
   readonly #backlog: LogBacklog;
-  readonly #clusterLogsTime: () => boolean;
   readonly #since: number;
   /** The group's time minus the running time. */
   readonly #offset: number;
-  /** The changes for the next checkpoint, and those of the one in flight. */
-  #unlogged = new Map<Lease, Change>();
-  #inFlight = new Map<Lease, Change>();
+  readonly #pending: PendingCheckpoints;
   /** The table lists these behind leases that were renewed later, so its order does not show when they are due. */
   readonly #dropped = new Heap<DroppedLease>((a, b) => a.dueAt < b.dueAt);
   readonly #earlyEnds = new EarlyEnds();
-  /** When a checkpoint is due, apart from the regular ones. */
-  #checkpointAt = Infinity;
-  #lastCheckpointAt = -Infinity;
   /** The deadlines that the last checkpoint has postponed cover the keep-alives until then. */
   #coveredUntil = -Infinity;
-  /** Whether a checkpoint is in flight, and whether the last one has failed. */
-  #isLogging = false;
-  #hasFailed = false;
-  readonly #pausedMs: () => number;
-  /** The pauses of this node until it proposed the last checkpoint. */
-  #pausedAtCheckpoint = 0;
-  /** When the last checkpoint of this term that is applied was proposed. No successor counts from an earlier moment. */
-  #logged: { readonly at: number; readonly pausedMs: number } | undefined;
 
   /**
    * @param now - A time at which this node led, and had applied all entries of earlier terms
-   * @param clusterLogsTime - Whether the cluster level allows checkpoints
    * @param pausedMs - How far the running time has fallen behind the node's clock
    */
-  constructor(
-    term: number,
-    { leases, expiring }: KvStore,
-    backlog: LogBacklog,
-    now: number,
-    clusterLogsTime: () => boolean,
-    pausedMs: () => number,
-  ) {
-    this.#pausedMs = pausedMs;
+  constructor(term: number, leases: LeaseTable, backlog: LogBacklog, now: number, pausedMs: () => number) {
+    this.#pending = new PendingCheckpoints(pausedMs);
     this.#backlog = backlog;
     this.#term = term;
     this.#leases = leases;
-    this.#expiring = expiring;
-    this.#clusterLogsTime = clusterLogsTime;
     this.#since = now;
     this.#offset = groupTimeAt(leases.time, now) - now;
     for (const lease of leases.all()) {
@@ -111,7 +79,7 @@ export class LeaseClock {
       if (lateMs > EARLY_MS_MIN) this.#endEarly(lease, end);
       // A replica that restarts forgets its own count. A corrected deadline could be postponed a second time, though.
       if (lease.mayBePostponed && lateMs > Math.max(GRACE_MS, CORRECTED_SHARE * lease.ttlMs))
-        this.#unlogged.set(lease, 'exact');
+        this.#pending.next.set(lease, 'exact');
     }
   }
 
@@ -123,16 +91,6 @@ export class LeaseClock {
     return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
   }
 
-  /** The keys that expire by this clock. From cluster level 4 on, they have their own. */
-  get #keys(): ExpiringKeys | undefined {
-    return this.#expiring.time === undefined ? this.#expiring : undefined;
-  }
-
-  /** An earlier checkpoint proves the cluster level, even if this node has not learned it yet. */
-  get #logsTime(): boolean {
-    return this.#leases.time.loggedMs > 0 || this.#clusterLogsTime();
-  }
-
   /** The group's time as it is logged: in whole ms, and never ahead. */
   timeAt(now: number): number {
     return Math.max(1, Math.floor(now + this.#offset));
@@ -140,8 +98,8 @@ export class LeaseClock {
 
   granted(lease: Lease, now: number): void {
     lease.renewedAt = now;
-    if (!this.#logsTime || now < this.#backlog.endsAt) return;
-    this.#unlogged.set(lease, 'exact');
+    if (now < this.#backlog.endsAt) return;
+    this.#pending.next.set(lease, 'exact');
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
 
@@ -154,10 +112,10 @@ export class LeaseClock {
     lease.renewedAt = now;
     lease.wasKeptAlive = true;
     if (lease.deadline === NO_DEADLINE) this.#leases.order(lease.ttlMs).renew(lease);
-    const inFlight = this.#inFlight.get(lease);
+    const inFlight = this.#pending.inFlight.get(lease);
     const keepsDeadline = inFlight === undefined ? lease.deadline !== NO_DEADLINE : inFlight !== 'drop';
     if (awaited !== 'next' && !keepsDeadline) return awaited;
-    this.#unlogged.set(lease, awaited === 'next' && !isFrequent && !isThreatened ? 'exact' : 'drop');
+    this.#pending.next.set(lease, awaited === 'next' && !isFrequent && !isThreatened ? 'exact' : 'drop');
     this.checkpointBy(now);
     return awaited;
   }
@@ -166,25 +124,15 @@ export class LeaseClock {
    * The checkpoint after which no leader ends a lease before `end`. The next one may have to wait behind a slow write.
    */
   #awaitedFor(lease: Lease, end: number): AwaitedCheckpoint {
-    const [inFlight, next] = [this.#inFlight.get(lease), this.#unlogged.get(lease)];
+    const [inFlight, next] = [this.#pending.inFlight.get(lease), this.#pending.next.get(lease)];
     // Both may bring the deadline forward. A checkpoint that has failed may still be applied.
-    if (inFlight === 'exact' || this.#isUnsure(lease) || (next !== undefined && next !== 'drop')) return 'next';
-    const needed = end + this.#leadOfSuccessors(end - lease.ttlMs);
+    if (inFlight === 'exact' || this.#pending.isUnsure(lease) || (next !== undefined && next !== 'drop')) return 'next';
+    const needed = end + this.#pending.leadOfSuccessors(end - lease.ttlMs);
     if (lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= needed) return 'none';
     if (next !== undefined) return 'next';
     if (inFlight === undefined) return lease.deadline === NO_DEADLINE ? 'none' : 'next';
-    const lead = this.#leadSince(this.#lastCheckpointAt, this.#pausedAtCheckpoint, end - lease.ttlMs);
+    const lead = this.#pending.leadAfterFlight(end - lease.ttlMs);
     return inFlight === 'drop' || this.#postponedEndOf(lease) >= end + lead ? 'in flight' : 'next';
-  }
-
-  /** How far the group's time may be ahead on another replica. No checkpoint corrects that while the log is blocked. */
-  #leadOfSuccessors(now: number): number {
-    return this.#logged === undefined ? Infinity : this.#leadSince(this.#logged.at, this.#logged.pausedMs, now);
-  }
-
-  #leadSince(at: number, pausedBefore: number, now: number): number {
-    const pausedMs = this.#pausedMs() - pausedBefore;
-    return pausedMs + DRIFT_MAX * (now - at + pausedMs);
   }
 
   /**
@@ -192,13 +140,16 @@ export class LeaseClock {
    * terms have a deadline before it. Returns true if the write must wait for the next checkpoint.
    */
   beforeSlowWrite(now: number): boolean {
-    if (!this.#logsTime) return false;
-    const leases = new Set([...this.#unlogged.keys(), ...this.#inFlight.keys(), ...this.#inheritedWithoutDeadline()]);
+    const leases = new Set([
+      ...this.#pending.next.keys(),
+      ...this.#pending.inFlight.keys(),
+      ...this.#inheritedWithoutDeadline(),
+    ]);
     for (const lease of this.#leases.byDeadline()) {
       if (!this.#backlog.mayThreaten(lease.deadline - this.#offset)) break;
       leases.add(lease);
     }
-    let mustWait = this.#logged === undefined && this.#leases.firstToEnd !== undefined;
+    let mustWait = !this.#pending.isAnyApplied && this.#leases.firstToEnd !== undefined;
     for (const lease of leases) {
       const isPending = this.#isInherited(lease) ? this.#prepareInherited(lease, now) : this.#dropDeadline(lease, now);
       mustWait ||= isPending;
@@ -217,11 +168,11 @@ export class LeaseClock {
     const { renewedAt } = lease;
     const dueAt = renewedAt + patienceMs(lease);
     if (now >= dueAt || !this.#isThreatened(lease, this.endOf(lease))) return false;
-    if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease) && !this.#isUnsure(lease)) {
-      this.#unlogged.delete(lease);
+    if (lease.deadline === NO_DEADLINE && !this.#pending.inFlight.has(lease) && !this.#pending.isUnsure(lease)) {
+      this.#pending.next.delete(lease);
       return false;
     }
-    this.#unlogged.set(lease, 'drop');
+    this.#pending.next.set(lease, 'drop');
     this.#dropped.push({ lease, renewedAt, dueAt, slot: -1 });
     return true;
   }
@@ -230,7 +181,7 @@ export class LeaseClock {
   #prepareInherited(lease: Lease, now: number): boolean {
     const change = this.#changeOfQuiet(lease, now);
     if (change === 'exact' && lease.deadline !== NO_DEADLINE) return false;
-    if (this.#inFlight.get(lease) !== 'postpone') this.#unlogged.set(lease, change);
+    if (this.#pending.inFlight.get(lease) !== 'postpone') this.#pending.next.set(lease, change);
     return true;
   }
 
@@ -266,15 +217,7 @@ export class LeaseClock {
   }
 
   checkpointBy(time: number): void {
-    if (this.#logsTime) this.#checkpointAt = Math.min(this.#checkpointAt, time);
-  }
-
-  #isUnsure(lease: Lease): boolean {
-    return this.#hasFailed && this.#isChanging(lease);
-  }
-
-  #isChanging(lease: Lease): boolean {
-    return this.#unlogged.has(lease) || this.#inFlight.has(lease);
+    this.#pending.dueAt = Math.min(this.#pending.dueAt, time);
   }
 
   /** Whether this leader has decided that a lease has expired. It must then refuse keep-alives. */
@@ -286,7 +229,7 @@ export class LeaseClock {
   endOf(lease: Lease): number {
     const early = this.#isInherited(lease) ? this.#earlyEnds.endOf(lease) : undefined;
     if (early !== undefined) return early;
-    const isLogged = lease.deadline !== NO_DEADLINE && (this.#isInherited(lease) || !this.#isChanging(lease));
+    const isLogged = lease.deadline !== NO_DEADLINE && (this.#isInherited(lease) || !this.#pending.changes(lease));
     return isLogged ? lease.deadline - this.#offset : Math.max(lease.renewedAt, this.#since) + lease.ttlMs;
   }
 
@@ -294,7 +237,6 @@ export class LeaseClock {
   #nextActionAt(lease: Lease): number {
     const end = this.endOf(lease);
     if (lease.deadline !== NO_DEADLINE) return this.#afterGrace(end);
-    if (!this.#logsTime) return end;
     if (this.#isInherited(lease)) return this.#since;
     const quietAt = lease.renewedAt + idleLimitMs(lease);
     // On a full link a keep-alive can be late. With a deadline, it would then have to wait for the log too.
@@ -316,16 +258,11 @@ export class LeaseClock {
    * deadline, and early in a term, when more elections may follow. Otherwise it is long, so that the group can quiesce.
    */
   #nextCheckpoint(): number {
-    if (!this.#hasDeadlines) return this.#checkpointAt;
-    const last = this.#lastCheckpointAt;
-    const keyEndsAt = (this.#keys?.firstDeadline ?? Infinity) - this.#offset;
-    const shortestMs = Math.min(this.#leases.firstToEnd?.ttlMs ?? Infinity, keyEndsAt - last);
-    const intervalMs = Math.min(shortestMs / 10, (last - this.#since) / 2, CHECKPOINT_MS_MAX);
-    return Math.min(this.#checkpointAt, keyEndsAt, last + Math.max(intervalMs, CHECKPOINT_MS_MIN));
-  }
-
-  get #hasDeadlines(): boolean {
-    return this.#leases.firstToEnd !== undefined || (this.#keys?.size ?? 0) > 0;
+    const { dueAt, lastProposedAt: last } = this.#pending;
+    const first = this.#leases.firstToEnd;
+    if (first === undefined) return dueAt;
+    const intervalMs = Math.min(first.ttlMs / 10, (last - this.#since) / 2, CHECKPOINT_MS_MAX);
+    return Math.min(dueAt, last + Math.max(intervalMs, CHECKPOINT_MS_MIN));
   }
 
   /** The commands to propose now. Call `settled` before the next call. */
@@ -333,11 +270,10 @@ export class LeaseClock {
     const early = this.#earlyEnds.takeDue(now, (lease) => this.#isInherited(lease) && this.#exists(lease));
     const over = [...new Set([...this.#dueLeases(this.#leases.byDeadline(), now), ...early])];
     const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
-    if (!this.#logsTime) return this.#expiries(quiet);
     const silent = new Set([...quiet, ...this.#takeDropped(now)]);
     for (const lease of silent) {
       if (this.endOf(lease) <= now) over.push(lease);
-      else this.#unlogged.set(lease, this.#changeOfQuiet(lease, now));
+      else this.#pending.next.set(lease, this.#changeOfQuiet(lease, now));
     }
     const isDue = silent.size > 0 || this.#nextCheckpoint() <= now;
     return [...(isDue ? this.#checkpoints(now) : []), ...this.#expiries(over)];
@@ -348,7 +284,7 @@ export class LeaseClock {
     for (let next = this.#dropped.peek(); next !== undefined && next.dueAt <= now; next = this.#dropped.peek()) {
       this.#dropped.remove(next);
       const { lease, renewedAt } = next;
-      const lacksDeadline = lease.deadline === NO_DEADLINE || this.#isChanging(lease);
+      const lacksDeadline = lease.deadline === NO_DEADLINE || this.#pending.changes(lease);
       if (lease.renewedAt === renewedAt && lacksDeadline && this.#exists(lease)) yield lease;
     }
   }
@@ -361,7 +297,7 @@ export class LeaseClock {
   #dueLeases(leases: Iterable<Lease>, now: number): Lease[] {
     const due: Lease[] = [];
     for (const lease of leases) {
-      if (this.#unlogged.has(lease)) continue;
+      if (this.#pending.next.has(lease)) continue;
       if (this.#nextActionAt(lease) > now || due.push(lease) === LEASES_AT_ONCE_MAX) break;
     }
     return due;
@@ -375,31 +311,26 @@ export class LeaseClock {
   }
 
   #checkpoints(now: number): LeaseCheckpointOperation[] {
-    this.#inFlight = this.#unlogged;
-    this.#unlogged = new Map();
-    this.#checkpointAt = Infinity;
+    const taken = this.#pending.take();
     this.#coveredUntil = Math.max(this.#backlog.endsAtLatest, now + POSTPONED_MS_MIN);
     // The postponed deadline is for later leaders. This one sees whether a keep-alive comes.
-    for (const [lease, change] of this.#inFlight)
+    for (const [lease, change] of taken)
       if (change === 'postpone' && this.#earlyEnds.endOf(lease) === undefined) this.#endEarly(lease, this.endOf(lease));
     const deadlineOf = (lease: Lease, change: Change): number =>
       change === 'drop'
         ? NO_DEADLINE
         : Math.max(1, Math.ceil((change === 'exact' ? this.endOf(lease) : this.#postponedEndOf(lease)) + this.#offset));
-    const changes = [...this.#inFlight]
+    const changes = [...taken]
       .filter(([lease]) => this.#exists(lease))
       .map(([lease, change]) => ({ keyspace: lease.keyspace, lease: lease.id, deadline: deadlineOf(lease, change) }));
-    if (changes.length === 0 && !this.#hasDeadlines) return [];
-    this.#lastCheckpointAt = now;
-    this.#pausedAtCheckpoint = this.#pausedMs();
-    this.#isLogging = true;
+    if (changes.length === 0 && this.#leases.firstToEnd === undefined) return [];
+    this.#pending.proposed(now);
     const timeMs = this.timeAt(now);
-    const dueKeys = this.#keys?.due(timeMs, ROUND_KEYS_MAX).length ?? 0;
     const checkpoints: LeaseCheckpointOperation[] = [];
     do {
       const leases = changes.splice(0, LEASES_AT_ONCE_MAX);
       checkpoints.push({ kind: 'leaseCheckpoint', term: this.#term, timeMs, leases });
-    } while (changes.length > 0 || checkpoints.length * CHECKPOINT_KEYS_MAX < dueKeys);
+    } while (changes.length > 0);
     return checkpoints;
   }
 
@@ -408,19 +339,9 @@ export class LeaseClock {
     return expiriesOf(over);
   }
 
-  /**
-   * Call it when all proposals of `takeDue` have finished. A failed checkpoint may still be applied, so it is repeated.
-   */
+  /** Call it when all proposals of `takeDue` have finished. */
   settled(wasApplied: boolean): void {
-    this.#hasFailed = !wasApplied;
-    if (wasApplied && this.#isLogging)
-      this.#logged = { at: this.#lastCheckpointAt, pausedMs: this.#pausedAtCheckpoint };
-    this.#isLogging = false;
-    if (!wasApplied && this.#inFlight.size > 0) {
-      this.#unlogged = new Map([...this.#inFlight, ...this.#unlogged]);
-      this.checkpointBy(this.#since);
-    }
-    this.#inFlight.clear();
+    this.#pending.settled(wasApplied, this.#since);
   }
 }
 

@@ -60,7 +60,7 @@ export class Lease {
   }
 }
 
-/** A time to live, rounded up to three significant digits. Grants below cluster level 3 get this time. */
+/** A time to live, rounded up to three significant digits. Logged grants without `isExact` get this time. */
 export function roundedTtl(ttlMs: number): number {
   let unit = 1;
   while (ttlMs >= 1_000 * unit) unit *= 10;

@@ -16,7 +16,6 @@ function holdOf(at: number, { keyspace = 0, folder = 'import', value = 'head', m
 
 function groupWith(quota: 'data' | 'memory') {
   const groups = new KvGroups();
-  groups.mayUseLeases = () => true;
   groups.quota.limit([{ quota, limit: 500_000 }]);
   const machine = groups.stateMachine(1);
   const write = (command: Command): string | undefined => {

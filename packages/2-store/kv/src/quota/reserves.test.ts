@@ -12,7 +12,6 @@ const put = (keyspace: number, key: string, bytes: number = 10_000): Command => 
 /** A group far above its quota. `write` returns the code of a refusal. */
 function fullGroup(): { write: (command: Command) => string | undefined; restart: () => Promise<void> } {
   const groups = new KvGroups();
-  groups.mayUseLeases = () => true;
   const machine = groups.stateMachine(1);
   const write = (command: Command): string | undefined => {
     const data = encodeCommand(command);

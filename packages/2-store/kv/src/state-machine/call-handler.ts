@@ -56,7 +56,7 @@ export interface QueryRequest extends HandledRequest<QueryOperation> {
  * JSON.
  */
 export interface MachinesReport {
-  /** For each of its machines. The counts are of the groups that it leads. Not in release 0.6. */
+  /** For each of its machines. The counts are of the groups that it leads.  */
   readonly totals?: readonly {
     readonly machine: string;
     readonly indexes: readonly string[];
@@ -64,7 +64,7 @@ export interface MachinesReport {
     /** Effects and messages that have not ended. */
     readonly waitingWork: number;
   }[];
-  /** For each index, in the groups that it leads. From release 0.8. */
+  /** For each index, in the groups that it leads.  */
   readonly indexes?: readonly {
     readonly machine: string;
     readonly index: string;
@@ -88,13 +88,13 @@ export interface MachinesReport {
     readonly machine: string;
     readonly state: 'stuck' | 'failed';
     readonly items: number;
-    /** The parked effects among the stuck items. They have no state of their own, which release 0.5 could not show. */
+    /** The parked effects among the stuck items. They have no state of their own. */
     readonly parked?: number;
     readonly reason: string;
   }[];
   /** Only in a cluster with databases: the tenants of all of them. */
   readonly tenants?: TenantsReport;
-  /** The same for each database, by name. From release 0.9. */
+  /** The same for each database, by name.  */
   readonly databases?: Readonly<Record<string, TenantsReport>>;
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {
@@ -109,23 +109,23 @@ export interface TenantsReport {
   readonly count: number;
   readonly bytes: number;
   readonly unmigrated: number;
-  /** From release 0.9: whether its code has passed its check, and its migrations, by name or by id. */
+  /** Whether its code has passed its check, and its migrations, by name or by id. */
   readonly release?: {
     readonly state: 'checking' | 'accepted' | 'refused';
     readonly migrations: readonly string[];
-    /** From release 0.10: its id in hexadecimal digits, and the option `release` if the program gives it. */
+    /** Its id in hexadecimal digits, and the option `release` if the program gives it. */
     readonly id?: string;
     readonly name?: string;
     /** Why it was refused. */
     readonly reason?: string;
-    /** From release 0.11: set if the release of one of the member's databases is held or withdrawn. */
+    /** Set if the release of one of the member's databases is held or withdrawn. */
     readonly standing?: 'held' | 'withdrawn';
-    /** From release 0.11, during a hold: the calls that this member has run since then, and those that failed. */
+    /** During a hold: the calls that this member has run since then, and those that failed. */
     readonly calls?: number;
     readonly failures?: number;
-    /** From release 0.11: the ids under which other members run the same build, as with other settings files. */
+    /** The ids under which other members run the same build, as with other settings files. */
     readonly sameBuild?: readonly string[];
-    /** From release 0.11, and only while other members have other releases. */
+    /** Only while other members have other releases. */
     readonly mixed?: {
       readonly forMs: number;
       /** The first files and packages in which they differ, if `module` tells that. */
@@ -134,7 +134,7 @@ export interface TenantsReport {
       readonly isOneBuild: boolean;
     };
   };
-  /** From release 0.11, and only once an operator has held or withdrawn a release. */
+  /** Only once an operator has held or withdrawn a release. */
   readonly rollout?: {
     readonly version: number;
     /** Ids and names. */
@@ -151,15 +151,15 @@ export interface TenantsReport {
   readonly damaged: readonly { readonly key: string | null; readonly reason: string }[];
   /** How many damaged copies it has replaced since its start. */
   readonly mended: number;
-  /** From release 0.9: the groups that it leads whose tenants exceed the advised size. */
+  /** The groups that it leads whose tenants exceed the advised size. */
   readonly largeGroups?: readonly { readonly group: number; readonly bytes: number }[];
-  /** From release 0.9: whether the text of its commands shows that they set timers. */
+  /** Whether the text of its commands shows that they set timers. */
   readonly setsTimers?: true;
-  /** From release 0.9: why the cluster cannot have its first tenant yet. */
+  /** Why the cluster cannot have its first tenant yet. */
   readonly waitsFor?: string;
   /** Whether its disk has no space for tenants to grow. */
   readonly isDiskLow: boolean;
-  /** From release 0.10: its largest group, if its disk has little or no space to receive that again. */
+  /** Its largest group, if its disk has little or no space to receive that again. */
   readonly tightGroup?: { readonly group: number; readonly neededBytes: number; readonly freeBytes: number };
   /** The tenants whose SQL has been running for more than ten seconds. */
   readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];
@@ -177,8 +177,6 @@ export interface CallHandler extends Handler {
   report?(): MachinesReport | undefined;
   /** Whether a query on this node waits for a change of its instance. */
   isFollowed?(): boolean;
-  /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
-  awaitsLevel?(): boolean;
   /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
   dropOverwritten?(group: number, budget: RewriteBudget, signal: AbortSignal): Promise<string | undefined>;
   /** Keeps the files of these groups as of their revisions for one backup, and frees those of its other groups. */

@@ -1,6 +1,4 @@
 import type { ClusterNode, SessionStateMachine, StateMachine } from '@flotilla/cluster';
-import { type FlotillaError, notReady } from '@flotilla/errors/internal';
-import { commandVersion, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { StorageQuota } from '../quota/storage-quota.js';
 import type { CallHandler, FileHandler, Handler, MachinesReport } from './call-handler.js';
@@ -13,11 +11,6 @@ import { KvStateMachine, type StoreGuard } from './kv-state-machine.js';
 export class KvGroups {
   /** Keeps the data of all groups within the node's memory limits, once they are set. */
   readonly quota: StorageQuota = new StorageQuota();
-  /**
-   * Whether lease commands may be written: every replica must support them, and an endpoint must expire leases. The
-   * endpoint sets it.
-   */
-  mayUseLeases: () => boolean = () => false;
   /** @internal Undefined on a server without a typed state machine. */
   calls: CallHandler | undefined;
   /** @internal Undefined unless the node keeps the files of tenants. */
@@ -81,7 +74,7 @@ export class KvGroups {
   readonly stateMachine: (group: number) => StateMachine = (group) => {
     const { calls } = this;
     const guard: StoreGuard = {
-      refusal: (command) => this.#leaseRefusal(command) ?? this.quota.refusal(group, command, machine.store),
+      refusal: (command) => this.quota.refusal(group, command, machine.store),
       // The present store is kept until the next one is complete.
       restoring: (next) => this.quota.restoring(group, [machine.store.memory, next]),
       hasRoomFor: (memory) => this.quota.hasRoomFor(memory),
@@ -108,14 +101,6 @@ export class KvGroups {
     this.#wrapped.set(group, wrapped);
     return wrapped;
   };
-
-  #leaseRefusal(command: Uint8Array): FlotillaError | undefined {
-    if (commandVersion(command) !== LEASE_COMMAND_VERSION || this.mayUseLeases()) return undefined;
-    const reason = 'leases need cluster level 2';
-    return notReady(reason, {
-      message: `${reason}, which a new cluster reaches soon after its start, and an upgraded one once all its nodes run this release: see flotilla status`,
-    });
-  }
 
   /** The state machine of a group; undefined if this node never opened the group. */
   machine(group: number): KvStateMachine | undefined {

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { answersOf, everywhere, inGroup1, type Scene, THREE } from '../../test/health-scene.js';
 import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
 import { clusterHealth } from './cluster-health.js';
-import { needsSecondLook } from './trailing-replicas.js';
 
 function verdict(scene: Scene): readonly string[] {
   const { state, problems } = clusterHealth(answersOf(scene));
@@ -34,14 +33,6 @@ describe('a voter that is behind degrades the cluster', () => {
     expect(messages({ changes })).toEqual([expect.stringContaining('(missing: 40 entries, 1 snapshot)')]);
     expect(verdict({ changes, down: [3] })).not.toContain('replica_behind');
   });
-
-  test('under a leader of 0.4, if it still lacks what was committed at an earlier look', () => {
-    const look = (commit: number, third: number) =>
-      answersOf({ changes: { 1: at(commit), 2: at(commit), 3: at(third) } });
-    expect([look(90, 50), look(90, 90)].map((answers) => needsSecondLook(groupsOf(answers)))).toEqual([true, false]);
-    expect(clusterHealth(look(99, 89), look(90, 50)).state).toBe('degraded');
-    expect(clusterHealth(look(99, 90), look(90, 50)).state).toBe('healthy');
-  });
 });
 
 describe('a group has no leader', () => {
@@ -65,12 +56,6 @@ describe('a group has no leader', () => {
   test('if most of its replicas have stopped, or cannot write', () => {
     const changes = { 2: inGroup1({ stopped: 'it threw' }), 3: () => ({ storageProblem: 'no space left' }) };
     expect(leaders(answersOf({ changes }))).toEqual([1, undefined]);
-  });
-
-  test('if release 0.1.0 does not report it at all', () => {
-    const changes = { 1: () => ({ otherGroups: undefined }) };
-    const [first] = answersOf({ groups: [[1], [2]], down: [2], changes });
-    expect(clusterHealth(first === undefined ? [] : [first]).state).toBe('unavailable');
   });
 });
 
@@ -150,11 +135,11 @@ test('a server derives the health of the cluster from its own view, and stays re
   expect(kinds).toEqual(['no_quorum', 'node_unreachable', 'voters_missing']);
 });
 
-test('servers of earlier releases are named, although 0.2.0 calls itself 0.1.0', () => {
+test('servers of earlier releases are named', () => {
   const changes = {
     1: () => ({ levelHeldBackBy: [2, 3] }),
-    2: () => ({ version: '0.1.0' }),
-    3: () => ({ version: '0.1.0', clusterLevel: undefined }),
+    2: () => ({ version: '0.2.0' }),
+    3: () => ({ version: '0.1.0' }),
   };
   expect(messages({ changes })).toEqual([
     'release 0.2.0, earlier than 0.3.0, still runs on n2',

@@ -24,10 +24,8 @@ const WORST_FIRST = ['unavailable', 'degraded', 'warning'] as const;
 /**
  * Computes the health of a cluster from the answers of its nodes. With the answer of one node, this is that node's
  * view.
- *
- * @param earlier Answers from some time ago, which show voters that are behind a leader of an earlier release
  */
-export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly NodeAnswer[] = []): ClusterHealth {
+export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
   const reports = reportsOf(withoutRemoved(answers));
   const groups = groupsOf(answers);
   const names = nodeNames(answers);
@@ -41,7 +39,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
   const problems = [
     ...groupProblems(groups, reports, nameOf),
     ...nodeProblems(answers, groups, nameOf),
-    ...trailingProblems(trailingReplicas(groups, groupsOf(earlier)), nameOf),
+    ...trailingProblems(trailingReplicas(groups), nameOf),
     ...moveProblems(reports, nameOf),
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),

@@ -1,6 +1,5 @@
 import type { GroupSummary, NodeReport } from '@flotilla/client';
-import { FeatureLevel } from '@flotilla/protocol/internal';
-import { METADATA_GROUP, METADATA_VOTERS_MAX, VSHARD_COUNT } from '@flotilla/routing/internal';
+import { METADATA_GROUP, METADATA_VOTERS_MAX } from '@flotilla/routing/internal';
 import { latestReport } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
@@ -34,7 +33,7 @@ export function groupProblems(
       gone,
       (list) =>
         `no majority in ${list}: ${consequence(gone)} until enough of these voters are back: ` +
-        `${missingVoters(gone).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(gone, latest)}`,
+        `${missingVoters(gone).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(gone)}`,
     ),
     ...about(
       'no_quorum',
@@ -48,7 +47,6 @@ export function groupProblems(
       electing,
       (list) => `no leader is known for ${list}: ${consequence(electing)} for an election`,
     ),
-    ...unreportedGroups(groups, reports),
     ...about(
       'voters_missing',
       incomplete.filter((group) => spareVoters(group) === 0),
@@ -92,15 +90,8 @@ function consequence(groups: readonly GroupSummary[]): string {
   return hasData ? 'writes and linearizable reads wait' : 'joins, moves and splits wait';
 }
 
-/** A repair is decided by group 0, and needs cluster level 3. */
-function repairCommand(lost: readonly GroupSummary[], { clusterLevel = 1 }: NodeReport): string {
-  const canRepair = clusterLevel >= FeatureLevel.repairs && lost.every(({ group }) => group !== METADATA_GROUP);
+/** A repair is decided by group 0. */
+function repairCommand(lost: readonly GroupSummary[]): string {
+  const canRepair = lost.every(({ group }) => group !== METADATA_GROUP);
   return `"flotilla ${canRepair ? 'repair' : 'recover'} --help"`;
-}
-
-/** Release 0.1.0 reports only the groups that it holds, so that a lost group shows only in the number of vShards. */
-function unreportedGroups(groups: readonly GroupSummary[], reports: readonly NodeReport[]): readonly Problem[] {
-  const missing = groups.reduce((left, { vshardCount }) => left - vshardCount, VSHARD_COUNT);
-  if (missing <= 0 || reports.some(({ otherGroups }) => otherGroups !== undefined)) return [];
-  return [problem('no_quorum', `${missing} vShards belong to groups of which no replica answers`)];
 }

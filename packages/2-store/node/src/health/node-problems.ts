@@ -180,10 +180,8 @@ function timeLeft(seconds: number): string {
 }
 
 /** The release that a server runs; undefined for a node that is not a server. */
-export function releaseOf({ version, clusterLevel }: NodeReport): string | undefined {
-  if (typeof version !== 'string') return undefined;
-  // Release 0.2.0 calls itself 0.1.0. Only it reports a cluster level.
-  return version === '0.1.0' && clusterLevel !== undefined ? '0.2.0' : version;
+export function releaseOf({ version }: NodeReport): string | undefined {
+  return typeof version === 'string' ? version : undefined;
 }
 
 /** Servers that run an earlier release than others, and nodes that keep the cluster from its next level. */

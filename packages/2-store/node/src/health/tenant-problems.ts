@@ -2,7 +2,6 @@ import { sum } from '@flotilla/bytes/internal';
 import type { NodeReport } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
 import {
-  type MachinesReport,
   type MemberTenantsReport,
   type ReleaseTotals,
   releaseTotals,
@@ -63,9 +62,6 @@ export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: nu
 
 /** The databases that have tenants, and that no member runs. */
 function ofRetired(reports: readonly NodeReport[]): Problem[] {
-  // A member of release 0.8 reports no release.
-  const all = reports.map((report) => report['machines'] as MachinesReport | undefined);
-  if (all.some((machines) => machines?.tenants !== undefined && machines.databases === undefined)) return [];
   return Object.entries(databaseTotals(reports)).flatMap(([name, { count, releases }]) => {
     const message =
       `no member that answers runs the database ${shown(name)}, which has ${tenants(count)}. ` +

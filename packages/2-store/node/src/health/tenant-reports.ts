@@ -1,7 +1,6 @@
 // Finds the reports of tenants in the statuses of members.
 import type { NodeReport } from '@flotilla/client';
 import type { MachinesReport, MemberTenantsReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 
 /** One report for each member with tenants, over all its databases. */
 export function reportedIn(reports: readonly NodeReport[]): MemberTenantsReport[] {
@@ -11,11 +10,11 @@ export function reportedIn(reports: readonly NodeReport[]): MemberTenantsReport[
   });
 }
 
-/** One report for each database of each member. A member of release 0.8 has only `default`. */
+/** One report for each database of each member.  */
 export function databasesIn(reports: readonly NodeReport[]): (MemberTenantsReport & { readonly database: string })[] {
   return reports.flatMap((report) => {
     const machines = report['machines'] as MachinesReport | undefined;
-    const byName = machines?.databases ?? (machines?.tenants && { [DEFAULT_MACHINE]: machines.tenants }) ?? {};
+    const byName = machines?.databases ?? {};
     return Object.entries(byName).map(([database, reported]) => ({ ...reported, database, node: report.id }));
   });
 }

@@ -18,40 +18,21 @@ export function trailsBy({ replicas }: GroupSummary, replica: { readonly applied
   return Math.max(0, ...replicas.map(({ commitIndex }) => commitIndex - replica.appliedIndex));
 }
 
-/**
- * The voters that their leader finds behind, or that have not caught up since their start.
- *
- * @param earlier The same groups some time ago. Leaders before 0.5.0 do not judge their followers, so there a voter is
- * behind if it still lacks what was committed then.
- */
-export function trailingReplicas(
-  groups: readonly GroupSummary[],
-  earlier: readonly GroupSummary[] = [],
-): readonly TrailingReplica[] {
-  const commits = new Map(earlier.map((summary) => [summary.group, trailsBy(summary, { appliedIndex: 0 })]));
+/** The voters that their leader finds behind, or that have not caught up since their start. */
+export function trailingReplicas(groups: readonly GroupSummary[]): readonly TrailingReplica[] {
   return groups.flatMap((summary) => {
     const { group, leader, liveVoters, replicas } = summary;
     if (leader === undefined) return [];
     const judged = replicas.find(({ node }) => node === leader)?.trailing;
-    const due = judged === undefined ? (commits.get(group) ?? 0) : 0;
     return liveVoters.flatMap((node) => {
       const own = replicas.find((replica) => replica.node === node);
       const seen = judged?.find((voter) => voter.node === node);
-      const isBehind = seen !== undefined || (own !== undefined && (own.catchingUp === true || own.lastIndex < due));
+      const isBehind = seen !== undefined || own?.catchingUp === true;
       if (!isBehind) return [];
       const entries = Math.max(seen?.entries ?? 0, own === undefined ? 0 : trailsBy(summary, own));
       return [{ group, node, entries, bytes: seen?.bytes }];
     });
   });
-}
-
-/** Whether only a second look can tell if a voter is behind: see `trailingReplicas`. */
-export function needsSecondLook(groups: readonly GroupSummary[]): boolean {
-  return groups.some(
-    ({ replicas }) =>
-      replicas.every(({ trailing }) => trailing === undefined) &&
-      replicas.some(({ lastIndex }) => replicas.some(({ commitIndex }) => lastIndex < commitIndex)),
-  );
 }
 
 /** One problem for each node with such replicas. */

@@ -114,7 +114,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       quotaBytes: (options.quotaBytes ?? localQuota('memory')) || Infinity,
     },
   );
-  const kind = head.hasDatabases === true ? 'databases' : head.hasTenants === true ? 'tenants' : 'stores';
+  const kind = head.hasDatabases === true || head.hasTenants === true ? 'databases' : 'stores';
   for (const { storage } of nodes) await markNewFolder(storage.catalog, kind);
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
   // Reading a stream may have taken long, and the floor must be as late as possible.

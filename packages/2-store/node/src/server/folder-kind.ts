@@ -5,7 +5,7 @@ import type { Catalog } from '@flotilla/storage';
  * What the groups of a data folder are. One kind of state machine would misread the log of another.
  *
  * - `databases`: stores with files beside them. Any program with stores can open it, and keeps the files.
- * - `tenants`: the same as release 0.8 makes it. It needs the database `default`, until it becomes one of `databases`.
+ * - `tenants`: the same, as releases up to 0.11 made it. It needs the database `default`, until it becomes one of `databases`.
  */
 export type FolderKind = 'stores' | 'bytes' | 'tenants' | 'databases';
 
@@ -16,7 +16,7 @@ const MARKS = {
   bytes: ['machine-over-bytes'],
 } as const;
 
-/** Release 0.9 or a later one has made the folder. The level of such a cluster is low only until it has run a while. */
+/** Marks a folder that release 0.9 or a later one has made. Release 0.11 reads it. */
 const RECENT = 'made-with-level-9';
 
 const OWNERS: Readonly<Record<FolderKind, string>> = {
@@ -55,8 +55,4 @@ export function markNewFolder(catalog: Catalog, kind: Exclude<FolderKind, 'bytes
   return catalog.save(
     new Map([...(kind === 'stores' ? [] : MARKS[kind]), RECENT].map((mark) => [mark, new Uint8Array(0)])),
   );
-}
-
-export async function isFromEarlierRelease(catalog: Catalog): Promise<boolean> {
-  return !(await catalog.load()).has(RECENT);
 }

@@ -2,7 +2,6 @@ import type { BackupSettings } from '@flotilla/backups/internal';
 import { requireSupportedDeno } from '@flotilla/runtime/internal';
 import { checkClusterConfig, type ClusterNodeConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import type { NodeStorage } from '@flotilla/storage';
 import { isLoopbackAddress, type Transport } from '@flotilla/transport';
@@ -127,11 +126,6 @@ function checkSpiffe({ spiffe, tls, node, listenPages }: ServerConfig): void {
   spiffe.requireWss('listenPages', listenPages.filter(isQuicAddress));
   spiffe.requireWss('advertise', node.advertise ?? []);
   spiffe.requireWss('seeds', node.seeds ?? []);
-  if ((node.maxClusterLevel ?? Infinity) < FeatureLevel.spiffeIds)
-    throw invalidConfig(
-      'maxClusterLevel',
-      `must be at least ${FeatureLevel.spiffeIds} to record and revoke SPIFFE ids`,
-    );
 }
 
 /** With less history, a group would log a compaction after every few writes. */

@@ -1,13 +1,13 @@
 import { check, invalidConfig, PATH } from '@flotilla/errors/internal';
 import type { MachinesByName } from '@flotilla/machine/internal';
-import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { type RunnerFactory, sourceOfDatabase } from '@flotilla/tenants/internal';
 import type { ServeOptions } from '../embedded/embedded-server.js';
 
 /** The databases of a program, with their migrations read. */
 export interface MemberDatabases {
   readonly byName: ReadonlyMap<string, { readonly runnerOf: RunnerFactory; readonly tenantBytesMax: number }>;
-  /** Whether it has nothing but the database `default`, like a program of release 0.8. */
+  /** Whether it has nothing but the database `default`. */
   readonly isOnlyDefault: boolean;
 }
 
@@ -25,9 +25,6 @@ export async function loadDatabases(
   if (options.storage !== undefined)
     throw invalidConfig('storage', 'does not apply to tenants, whose files need a folder');
   check('folder', options.folder, PATH);
-  const level = isOnlyDefault ? FeatureLevel.tenants : FeatureLevel.databases;
-  if ((options.maxClusterLevel ?? Infinity) < level)
-    throw invalidConfig('maxClusterLevel', `tenants need level ${level}`);
   const loaded = sources.map(
     async ({ name, source }) =>
       [name, { runnerOf: await source.load(), tenantBytesMax: source.tenantBytesMax }] as const,

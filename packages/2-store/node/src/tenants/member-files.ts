@@ -4,17 +4,17 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
-import { type ProgramNeeds, storedClusterLevel } from '@flotilla/cluster/internal';
+import type { ProgramNeeds } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
-import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from '@flotilla/storage';
 import { nodeDisk, storageError, SyncThreads } from '@flotilla/storage-node/internal';
 import { type DatabaseOptions, type KeptTenants, keepTenants, type RunnerFactory } from '@flotilla/tenants/internal';
 import { BACKUP_TOOLS } from '../backups/backup-tools.js';
-import { foreignFolder, isFromEarlierRelease, kindOfFolder, markFolder, markNewFolder } from '../server/folder-kind.js';
+import { foreignFolder, kindOfFolder, markFolder, markNewFolder } from '../server/folder-kind.js';
 import type { MemberDatabases } from './member-databases.js';
 
 type RunningDatabase = DatabaseOptions & { readonly runner: ReturnType<RunnerFactory> };
@@ -28,11 +28,8 @@ export class MemberFiles implements ProgramNeeds {
   kept: KeptTenants | undefined;
   readonly #hasFolder: boolean;
   readonly #groups: KvGroups;
-  readonly #isOnlyDefault: boolean;
   readonly #syncs = new SyncThreads();
   readonly #gateway = Promise.withResolvers<Pick<Gateway, 'client'>>();
-  /** Whether the program would write what release 0.8 cannot apply. */
-  #needsNewestLevel = false;
   #catalog: Catalog | undefined;
   #marking: Promise<void> | undefined;
 
@@ -41,7 +38,6 @@ export class MemberFiles implements ProgramNeeds {
     this.scratch = join(dataFolder, 'machines', 'scratch');
     this.#hasFolder = dataFolder !== '';
     this.#groups = groups;
-    this.#isOnlyDefault = program?.isOnlyDefault === true;
     const all = [...(program?.byName ?? [])];
     this.databases = new Map(
       all.map(([name, { runnerOf, tenantBytesMax }], at) => {
@@ -67,7 +63,7 @@ export class MemberFiles implements ProgramNeeds {
       this.#stop();
       throw error;
     }
-    this.#keep(kind === 'tenants');
+    this.#keep();
     return stopping;
   }
 
@@ -76,21 +72,10 @@ export class MemberFiles implements ProgramNeeds {
     const found = await kindOfFolder(catalog);
     if (found === 'bytes' || (found === 'tenants' && !this.databases.has(DEFAULT_MACHINE))) throw foreignFolder(found);
     if (found === 'databases') this.#marking = Promise.resolve();
-    this.#needsNewestLevel =
-      this.databases.size > 0 && (found === 'stores' || found === 'databases' || !this.#isOnlyDefault);
-    if (found !== undefined) {
-      if (this.#needsNewestLevel && (await isFromEarlierRelease(catalog)))
-        checkUpgraded(await storedClusterLevel(catalog));
-      return found;
-    }
-    const kind = this.databases.size === 0 ? 'stores' : this.#isOnlyDefault ? 'tenants' : 'databases';
+    if (found !== undefined) return found;
+    const kind = this.databases.size === 0 ? 'stores' : 'databases';
     await markNewFolder(catalog, kind);
     return kind;
-  }
-
-  /** A member with an empty folder meets the others only once it has joined. @throws {FlotillaError} InvalidConfig */
-  checkMemberLevel(level: number): void {
-    if (this.#needsNewestLevel) checkUpgraded(level);
   }
 
   /** @throws {FlotillaError} InvalidConfig, StorageFailed */
@@ -98,7 +83,7 @@ export class MemberFiles implements ProgramNeeds {
     if (this.kept !== undefined || !cluster.hasDatabases) return;
     if (!this.#hasFolder) throw invalidConfig('storage', 'this cluster has databases, whose files need a folder');
     this.#emptyScratch();
-    this.#keep(false);
+    this.#keep();
   }
 
   /** Call it once the node listens. */
@@ -106,13 +91,12 @@ export class MemberFiles implements ProgramNeeds {
     this.#gateway.resolve(gateway);
   }
 
-  #keep(isOfTenantsAlone: boolean): void {
+  #keep(): void {
     const client = async (wait: InstanceOptions): Promise<FlotillaClient> => (await this.#gateway.promise).client(wait);
     // A start that finds its port taken is repeated.
     this.kept ??= keepTenants(this.#groups, systemRuntime, {
       disk: nodeDisk(this.scratch, this.#syncs.sync),
       databases: this.databases,
-      isOfTenantsAlone,
       markFolder: () => this.#mark(),
       client,
       sha256: (bytes) => BACKUP_TOOLS.sha256(bytes),
@@ -140,14 +124,4 @@ export class MemberFiles implements ProgramNeeds {
     for (const { runner } of this.databases.values()) runner.stop();
     this.#syncs.stop();
   }
-}
-
-/** Members of release 0.8 would stop at its entries, or could not open its folder again. */
-function checkUpgraded(level: number = Infinity): void {
-  if (level >= FeatureLevel.databases) return;
-  throw invalidConfig(
-    'machines',
-    `a cluster can get its first database, or anything beside the database default, only at level ${FeatureLevel.databases}. This one is at level ${level}. ` +
-      'Deploy this release of Flotilla with the earlier program first, until flotilla status shows that level. Nothing was changed',
-  );
 }

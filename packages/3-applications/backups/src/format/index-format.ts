@@ -19,7 +19,7 @@ import { type BackupHead, HEAD } from '@flotilla/protocol/internal';
  * content, and the SHA-256 of all these. So a content that cannot be decrypted means a wrong key, and not damage.
  */
 export const INDEX_MAGIC = 'FLOTINDX';
-/** The version that release 0.10 reads. An index has it unless it has patches. */
+/** The version of an index without patches. */
 export const FIRST_INDEX_VERSION = 1;
 export const INDEX_VERSION = 2;
 /** Enough for about 1 TiB of large tenants, or for 250 GiB of small ones. */

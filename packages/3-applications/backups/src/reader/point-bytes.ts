@@ -55,7 +55,7 @@ export async function* pointBytes(
     }
   }
 
-  const writer = new BackupWriter(true, true);
+  const writer = new BackupWriter();
   yield writer.head({ ...head, hasTenants });
   for (const [at, group] of head.groups.entries()) {
     yield writer.group(group, revisions[at] as number);

@@ -1,7 +1,6 @@
 import { type FlotillaClient, linkedAbort, pause } from '@flotilla/client/internal';
-import { hasLevel, statusesOf } from '@flotilla/client/internal/backup';
 import { isFlotillaError, notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
-import { FeatureLevel, type PointAnswer } from '@flotilla/protocol/internal';
+import type { PointAnswer } from '@flotilla/protocol/internal';
 import { backoffMs, type Runtime } from '@flotilla/runtime/internal';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { listPoints } from '../reader/list-points.js';
@@ -18,11 +17,8 @@ const STEP_TIMEOUT_MS = 60_000;
 const RETRIES = { firstMs: 5_000, maxMs: 5 * 60_000 };
 /** Each member reads the record at this interval, or at `everyMs` (ms). */
 const WATCH_MS = 30_000;
-/** A new cluster reaches its level within this time. Only a longer wait is a failure (ms). */
-const LEVEL_WAIT_MS = 45_000;
 /** A member that is asked for a point refuses if it is not the writer after so long (ms). */
 const LOCK_WAIT_MS = 1_000;
-const BELOW_LEVEL = `automatic backups need cluster level ${FeatureLevel.incrementalBackups}. Finish the upgrade`;
 
 interface Member {
   readonly client: FlotillaClient;
@@ -52,8 +48,6 @@ export class AutomaticBackups {
   /** `after` is the last point at that time. A later point makes the failure a thing of the past. */
   #failure: { readonly reason: string; readonly after: string | undefined } | undefined;
   #failuresInRow = 0;
-  #isBelowLevel = false;
-  #levelDueAt: number | undefined;
   #unreadable: string | undefined;
 
   constructor(settings: BackupSettings, host: BackupHost) {
@@ -78,7 +72,7 @@ export class AutomaticBackups {
     void (async () => {
       do await pause(this.#host.runtime, LOCK_WAIT_MS, end.signal);
       while (this.#held !== undefined && !end.signal.aborted);
-      end.abort(notReady(this.#isBelowLevel ? BELOW_LEVEL : 'the member has not got the lock of the backups'));
+      end.abort(notReady('the member has not got the lock of the backups'));
     })();
     return await answer.finally(() => end.abort());
   }
@@ -110,13 +104,10 @@ export class AutomaticBackups {
   }
 
   async #keepWriting(signal: AbortSignal): Promise<void> {
-    const { runtime, log } = this.#host;
+    const { log } = this.#host;
     while (!signal.aborted) {
       try {
-        const member = await this.#host.member(signal);
-        if (await this.#hasLevel(member.client, signal)) await this.#writeUnderLock(member, signal);
-        // A waiting request ends the next pause at once.
-        else if (this.#requests.arrival.aborted) await pause(runtime, LOCK_WAIT_MS, signal);
+        await this.#writeUnderLock(await this.#host.member(signal), signal);
       } catch (error) {
         if (signal.aborted) return;
         this.#failure = { reason: toFlotillaError(error).message, after: this.#state?.record.lastPoint?.path };
@@ -169,16 +160,6 @@ export class AutomaticBackups {
     const { cluster, timeMs, isComplete } = listed;
     const point = { to: place.store.name, cluster, time: new Date(timeMs).toISOString(), timeMs, isComplete };
     this.#requests.answerServed({ point });
-  }
-
-  /** @throws {FlotillaError} NotReady if it has waited for long */
-  async #hasLevel(client: FlotillaClient, signal: AbortSignal): Promise<boolean> {
-    const { runtime } = this.#host;
-    const answers = await statusesOf({ client, runtime, signal, timeoutMs: STEP_TIMEOUT_MS });
-    this.#isBelowLevel = !answers.some((answer) => hasLevel(answer, FeatureLevel.incrementalBackups));
-    if (!this.#isBelowLevel) return true;
-    if (runtime.now() < (this.#levelDueAt ??= runtime.now() + LEVEL_WAIT_MS)) return false;
-    throw notReady(BELOW_LEVEL);
   }
 
   /** A failed run gives up the lock, since another member may reach the store. Resolves if the lock is lost. */

@@ -22,7 +22,7 @@ export interface Damage {
   readonly message: string;
 }
 
-/** What a cluster remembers beside its `BackupRecord`. It has a key of its own, which members of 0.10 never read. */
+/** What a cluster remembers beside its `BackupRecord`. It has a key of its own. */
 export interface BackupNotes {
   readonly clusterId: string;
   /** The store of the last point. */

@@ -1,5 +1,5 @@
 import { callerOf, type FlotillaClient } from '@flotilla/client/internal';
-import { isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { PointAnswer } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { BackupsReport } from './backup-settings.js';
@@ -50,8 +50,6 @@ export async function backupNow(
       }
     } catch (error) {
       signal.throwIfAborted();
-      if (isFlotillaError(error, 'IncompatibleVersion'))
-        return { failure: 'old-writer', reason: 'the member that writes the backups runs 0.10. Finish the upgrade' };
       // A writer that is lost in a long run needs time for its successor.
       if (asked?.isWriter === true && runtime.now() > writerDueAt) writerDueAt = runtime.now() + WRITER_WAIT_MS;
       why = reasonOf(toFlotillaError(error));

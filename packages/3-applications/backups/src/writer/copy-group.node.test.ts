@@ -66,12 +66,12 @@ function scene(packBytes = OUTPUT_LIMITS.packBytes) {
     ranges: () => rangesOf(open),
     bundles: () => (open.entries.keysByPrefix('b').get(bundlePrefix(1)) ?? []).map(Number),
     /** Resolves to the uploaded bytes. */
-    async run(mayPatch = true) {
+    async run() {
       sorted = [...pairs].toSorted(([one], [other]) => (one < other ? -1 : 1));
       const numbers = { claim: async () => ({ number: ++number, token: '0'.repeat(16) }), confirm: async () => {} };
       const limits = { ...OUTPUT_LIMITS, packBytes };
       const output = new RunOutput(open, { numbers, limits, runtime: manualRuntime(), signal });
-      const pass = { source: { page }, output, signal, mayPatch, knownKeys: open.entries.keysByPrefix('rcb') };
+      const pass = { source: { page }, output, signal, knownKeys: open.entries.keysByPrefix('rcb') };
       await copyGroup(pass as unknown as Pass, { group: 1, revision, splits: 0 });
       index = (await output.writeIndex('partial', 0, undefined)).name;
       return output.uploaded.bytes;
@@ -151,13 +151,12 @@ test('a range is stored whole again before it has 192 patches, or patches above 
 
 test('only an index with patches has the version that release 0.10 refuses', async () => {
   const { put, run, version, expectStored } = scene();
-  for (const [at, mayPatch, expected] of [
-    [0, true, 1],
-    [1, false, 1],
-    [2, true, 2],
+  for (const [at, expected] of [
+    [0, 1],
+    [1, 2],
   ] as const) {
     for (let key = 0; key < (at === 0 ? 50 : 1); key++) put(`key/${key}`, `value ${at}`);
-    await run(mayPatch);
+    await run();
     await expectStored();
     expect(version()).toBe(expected);
   }

@@ -19,8 +19,6 @@ const PATCHES_MAX = 128;
 export interface RangeContext {
   readonly output: RunOutput;
   readonly signal: AbortSignal;
-  /** False while a member may write or read with release 0.10. */
-  readonly mayPatch: boolean;
   /** The keys of the entries before this pass, as `IndexEntries.keysByPrefix` returns them. */
   readonly knownKeys: ReadonlyMap<string, readonly string[]>;
 }
@@ -55,9 +53,9 @@ export class RangeWriter {
 
   /** @param isFinal If false, its fingerprint stays empty until `confirm`, so the next run would read it again */
   async add(cut: CutRange, isFinal: boolean): Promise<void> {
-    const { output, mayPatch } = this.#context;
+    const { output } = this.#context;
     const [plain, earlier] = [encodePairs(cut.pairs), getRange(output.open.entries, this.#group, cut.first)];
-    const digests = mayPatch && earlier !== undefined ? digestsOf(cut.pairs) : undefined;
+    const digests = earlier !== undefined ? digestsOf(cut.pairs) : undefined;
     const change = { cut, plain, earlier, digests, isFinal };
     if (digests === undefined) return await this.#storeWhole(change);
     this.#batch.push(change);

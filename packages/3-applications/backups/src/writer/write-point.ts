@@ -2,14 +2,13 @@ import { linkedAbort } from '@flotilla/client/internal';
 import {
   type BackupContext,
   Coordinators,
-  hasLevel,
   headOf,
   MomentSource,
   newestAccess,
   statusesOf,
 } from '@flotilla/client/internal/backup';
 import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
-import { FeatureLevel, type GroupAtMoment } from '@flotilla/protocol/internal';
+import type { GroupAtMoment } from '@flotilla/protocol/internal';
 import { backoffMs } from '@flotilla/runtime/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
 import type { PointFacts } from '../format/index-format.js';
@@ -66,11 +65,7 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
       const head = headOf(now, { clusterId: context.client.clusterId, time, software: context.software });
       const [hasTenants, access] = [head.hasTenants === true, await newestAccess(context, answers)];
       const knownKeys = output.open.entries.keysByPrefix('rcb');
-      const mayPatch = answers.some((answer) => hasLevel(answer, FeatureLevel.backupPatches));
-      lacked = await copyGroups(
-        { ...context, signal: end.signal, source, output, hasTenants, knownKeys, mayPatch },
-        end,
-      );
+      lacked = await copyGroups({ ...context, signal: end.signal, source, output, hasTenants, knownKeys }, end);
       point = { head, hasTenants, access, revisions: moment.groups.map(({ revision }) => revision) };
     } catch (error) {
       const cause: unknown = end.signal.aborted ? end.signal.reason : error;

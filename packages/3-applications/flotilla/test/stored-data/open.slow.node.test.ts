@@ -70,11 +70,42 @@ async function compareTenants(tenants: Keyed, rows: Record<string, Rows>, level:
 
 test('a member of an early cluster serves nothing until a majority has raised the level', async () => {
   const { folder } = unpack(2, 'keys');
-  const { node } = await open(folder, 'keys', [1], serve);
+  const member = await open(folder, 'keys', [1], serve);
+  const { node } = member;
   await until(() => node.lifecycle.phase === 'bootstrapping');
   for (const call of [() => node.proposeToGroup(1, Uint8Array.of(1)), () => node.readIndex(1), () => node.pauseMoves()])
     await expect(call()).rejects.toMatchObject({ code: 'NotReady' });
+  const stale = member.client().then((client) => client.get('key/1', { consistency: 'stale', timeoutMs: 3_000 }));
+  await expect(stale).rejects.toThrow('level 11');
   expect(node.status().clusterLevel).toBe(2);
+});
+
+describe('the logged calls of release 0.3', () => {
+  const machine = account(library, 3, () => Promise.resolve('charged'));
+  const edited = library.defineMachine({ initial: machine.initial, commands: {}, queries: machine.queries });
+
+  test('stop a replica whose code lacks their command, which onFailed hears', async () => {
+    const { folder } = unpack(3, 'machines');
+    const { promise, resolve: onFailed } = Promise.withResolvers<unknown>();
+    await open(folder, 'machines', [1, 2, 3], (place) => replicate({ ...place, machine: edited, onFailed }));
+    expect(await promise).toMatchObject({ code: 'GroupStopped', message: expect.stringContaining('add') });
+  });
+
+  test('are saved as states by a program that stops at once, so that its code can then be edited', async () => {
+    const { folder, expected } = unpack<{ states: Record<string, Values> }>(3, 'machines');
+    const members: library.EmbeddedServer[] = [];
+    await open(folder, 'machines', [1, 2, 3], async (place) => {
+      const member = await replicate({ ...place, machine });
+      members.push(member);
+      return member;
+    });
+    await Promise.all(members.map((member) => member.ready()));
+    await Promise.all(members.map((member) => member.stop()));
+
+    const member = await open(folder, 'machines', [1, 2, 3], (place) => replicate({ ...place, machine: edited }));
+    for (const [key, state] of Object.entries(expected.states))
+      expect(plain(await (member as unknown as Keyed).of(key, PATIENT)['all']!())).toEqual(state);
+  });
 });
 
 describe.each(LEVELS)('release 0.%i', (level) => {

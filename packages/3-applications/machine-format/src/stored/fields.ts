@@ -6,7 +6,7 @@ import { type Fields, kindOf } from '../values/value-kind.js';
 /** The names that lead to a field, through plain objects. */
 export type FieldPath = readonly string[];
 
-/** The note is one more item of a patch, which earlier releases ignore. This patch changes nothing else. */
+/** The note is one more item of a patch. This patch changes nothing else. */
 export function notePatch(deleted: readonly FieldPath[]): unknown {
   return [ENTRIES, [], [], [], deleted];
 }

@@ -26,8 +26,8 @@ export interface Head {
   readonly timersSet: number;
   readonly inline: Uint8Array;
   /**
-   * Whether a part has an `APPEND`, which clients before release 0.8 cannot apply. Such a head gives them version 0, so
-   * that they ask a member for the state. Its true version follows the other fields.
+   * Whether a part has an `APPEND`. Such a head is stored with version 0, and its true version follows the other
+   * fields.
    */
   readonly hasAppends?: boolean | undefined;
   /** The whole head, if the instance is still stored as cluster level 3 did it. Then `id` is its revision. */

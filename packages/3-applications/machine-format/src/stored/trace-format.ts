@@ -38,7 +38,7 @@ const NOT_A_TRACE = /* @__PURE__ */ malformed('a trace of timers');
 
 /** Keeps only the last records, and cuts each to its limits. */
 export function encodeTrace(records: readonly TraceRecord[]): Uint8Array {
-  // Clients read this key, and those before release 0.8 refuse it unless it is UTF-8.
+  // The format holds UTF-8, and a cut may leave half of a surrogate pair.
   const cut = (text: string): string => text.slice(0, TEXT_LENGTH_MAX).toWellFormed();
   const kept = records.slice(-RECORDS_MAX).map(({ args, error, ...rest }) => ({
     ...rest,

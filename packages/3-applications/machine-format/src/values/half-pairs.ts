@@ -1,5 +1,5 @@
 // UTF-8 has no bytes for half of a surrogate pair, as `slice` leaves of an emoji. WTF-8 gives it the three bytes of its
-// number (Sapin, "The WTF-8 encoding"). Clients before release 0.8 read those as U+FFFD, and go on.
+// number (Sapin, "The WTF-8 encoding").
 import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 
 /** With the flag `u`, the halves of a whole pair do not match. */
@@ -29,9 +29,4 @@ export function wtf8Decode(bytes: Uint8Array): string {
     from = at + 3;
   }
   return text + utf8Decode(bytes.subarray(from));
-}
-
-/** False if encoded values certainly have no half of a pair. */
-export function mayHaveHalfPair(bytes: Uint8Array): boolean {
-  return bytes.includes(FIRST_BYTE);
 }

@@ -7,7 +7,6 @@ import { isLarge, sizeOf } from './value-size.js';
 export const REPLACE = 0;
 export const ENTRIES = 1;
 export const ITEMS = 2;
-/** From cluster level 8. */
 export const APPEND = 3;
 
 export type Edit<Key> = readonly [key: Key, patch: Patch];

@@ -11,19 +11,6 @@ const ADVICE = 'Use plain objects, arrays, Map, Set, Date, Uint8Array and primit
 /** The way to a value: the name of its root, then properties, indexes and the keys of Maps. */
 export type Path = (string | number | { readonly mapKey: unknown })[];
 
-let refusesHalfPairs = false;
-
-/** Runs synchronous code that must store nothing which a member of release 0.7 would change when it reads it. */
-export function withoutHalfPairs<T>(run: () => T): T {
-  const before = refusesHalfPairs;
-  refusesHalfPairs = true;
-  try {
-    return run();
-  } finally {
-    refusesHalfPairs = before;
-  }
-}
-
 /** Refuses a state that cannot be stored or changed in place. @throws {FlotillaError} as `StorableCheck` */
 export function checkState(state: unknown, name: string): void {
   if (!isContainer(kindOf(state))) {
@@ -53,8 +40,6 @@ export class StorableCheck {
 
   value(value: unknown, path: Path): void {
     if (typeof value === 'function' || typeof value === 'symbol') throw unstorable(path, `a ${typeof value}`);
-    if (refusesHalfPairs && typeof value === 'string' && !value.isWellFormed())
-      throw unstorable(path, 'text with half a surrogate pair', 'That works once all members run release 0.8');
     if (typeof value !== 'object' || value === null) return this.#count(leafSize(value));
     if (path.length > NESTING_MAX) throw unstorable(path, `a value that is over ${NESTING_MAX} deep`);
     const kind = kindOf(value);

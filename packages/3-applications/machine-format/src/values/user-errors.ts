@@ -3,7 +3,7 @@ import { checkSizeSoFar, isError, isFlotillaError } from '@flotilla/errors/inter
 import { StorableCheck } from './storable.js';
 import { ANY_VALUE_LIMIT } from './value-limits.js';
 
-/** What an error has beyond the parts that release 0.3 reads. */
+/** What an error has beyond its basic parts. */
 interface Origin {
   /** The name of the built-in class that it extends. */
   readonly builtIn?: string | undefined;

@@ -1,5 +1,4 @@
 import { toHex } from '@flotilla/bytes';
-import { decode } from 'cborg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeValue, encodeForMember, encodeValue } from './value-codec.js';
 import * as fc from 'fast-check';
@@ -77,11 +76,9 @@ test('any string comes back as it was, as a value and as a key', async () => {
   );
 });
 
-test('the decoder of release 0.7 reads past half of a surrogate pair in a state, and refuses one in arguments', () => {
+test('half of a surrogate pair has fixed bytes, and is also read behind the tag of release 0.11', () => {
   expect(toHex(encodeValue('a\ud83d'))).toBe('6461eda0bd');
-  expect(decode(encodeValue('a\ud83d'))).toMatch(/^a\ufffd+$/);
-  expect(() => decode(encodeForMember(['a\ud83d'], 'arguments'))).toThrow('tag');
-  expect(decode(encodeForMember(['한😀'], 'arguments'))).toEqual(['한😀']);
+  expect(decodeValue(Uint8Array.of(0xd9, 0xd9, 0xf7, ...encodeValue('a\ud83d')))).toBe('a\ud83d');
 });
 
 test('any bytes are a value or a MalformedFrame', async () => {

@@ -1,5 +1,5 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
-import { concat, fromHex, inThisRealm, toHex } from '@flotilla/bytes/internal';
+import { fromHex, inThisRealm, toHex } from '@flotilla/bytes/internal';
 import { checkSize, malformedFrame, sizeExceeded } from '@flotilla/errors/internal';
 import {
   decodeFirst,
@@ -11,14 +11,12 @@ import {
   Tokenizer,
   Type,
 } from 'cborg';
-import { mayHaveHalfPair, wtf8Decode, wtf8Encode } from './half-pairs.js';
+import { wtf8Decode, wtf8Encode } from './half-pairs.js';
 import { dateOf, decodePlain, encodePlain, NOT_PLAIN, TAG, TOO_LARGE } from './plain-values.js';
-import { StorableCheck, withoutHalfPairs } from './storable.js';
+import { StorableCheck } from './storable.js';
 import { kindOf } from './value-kind.js';
 import { ANY_VALUE_LIMIT, ARGUMENTS_LIMIT, type ValueLimit } from './value-limits.js';
 
-/** The tag `selfDescribed`, which changes no value (RFC 8949, section 3.4.6). */
-const SELF_DESCRIBED = /* @__PURE__ */ Uint8Array.of(0xd9, 0xd9, 0xf7);
 const NOT_A_VALUE = 'not a stored value';
 
 // `cborg/extended` has these tags, but copies its tables in each call. `cborg/taglib` would add eleven more to each
@@ -53,6 +51,7 @@ const DECODING: DecodeOptions = {
     [TAG.date]: (content) => dateOf(Number(content())),
     [TAG.set]: (content) => new Set(content() as unknown[]),
     [TAG.map]: (content) => new Map(content.entries()),
+    // It changes no value (RFC 8949, section 3.4.6). Releases 0.8 to 0.11 put it before some arguments.
     [TAG.selfDescribed]: (content) => content(),
   },
 };
@@ -114,18 +113,9 @@ function encodeLeaf(part: unknown): Uint8Array | undefined {
   return kind === 'primitive' || kind === 'date' || kind === 'bytes' ? encodeChecked(part) : undefined;
 }
 
-/**
- * Encodes arguments for a member of any release. One before 0.8 would change half of a surrogate pair, so such a
- * value gets a tag that makes it refuse.
- */
+/** Encodes the arguments of a call, within their limit. */
 export function encodeForMember(value: unknown, name: string): Uint8Array {
-  const bytes = encodeValue(value, name, ARGUMENTS_LIMIT);
-  try {
-    if (mayHaveHalfPair(bytes)) withoutHalfPairs(() => new StorableCheck().value(value, [name]));
-    return bytes;
-  } catch {
-    return concat([SELF_DESCRIBED, bytes]);
-  }
+  return encodeValue(value, name, ARGUMENTS_LIMIT);
 }
 
 /** Encodes a value whose parts are known to be storable. */

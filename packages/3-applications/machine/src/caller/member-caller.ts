@@ -14,9 +14,8 @@ import {
   type StateAnswer,
   stateDecoder,
   type StateReader,
-  withTraceFallback,
 } from '@flotilla/client/internal/machine';
-import { ANY_VERSION, type Batch, type Call, instanceOfHead } from '@flotilla/protocol/internal';
+import { ANY_VERSION, type Batch, type Call, encodeBatch, instanceOfHead } from '@flotilla/protocol/internal';
 import {
   callOf,
   type InstanceState,
@@ -27,20 +26,15 @@ import {
   type ShapedState,
   thrownBy,
 } from '@flotilla/machine-format/internal';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../define-machine.js';
 import { MachineCode } from '../instance/machine-code.js';
 import { timeAfter } from '../instance/instance-time.js';
 
 /** After the key of a head, it ends the keys before the timers. They include the state of cluster level 3. */
 const STATE_KEYS_END = '/t';
 
-/** What a caller needs for a cluster that may still have members or instances of level 3. */
-export interface EarlierFormats {
-  /** Encodes a batch so that the oldest possible leader can read it. */
-  encode(batch: Batch): Uint8Array;
-  /** Makes the function that computes one instance's state from the keys of level 3. */
-  stateReaderOf(headKey: string): (head: Uint8Array, read: ReadKey) => ShapedState;
-}
+/** Makes the function that computes one instance's state from the keys of level 3. */
+export type LegacyReaderOf = (headKey: string) => (head: Uint8Array, read: ReadKey) => ShapedState;
 
 /**
  * Calls one machine with its code at hand. Commands run in the version that the members use, as those of clients do.
@@ -52,16 +46,16 @@ export class MemberCaller implements MachineCaller {
   readonly #machine: AnyMachine;
   readonly #code: MachineCode;
   readonly #parts: CallerParts;
-  readonly #formats: EarlierFormats;
+  readonly #legacyReaderOf: LegacyReaderOf;
   readonly #localNode: () => number;
 
   /** @param localNode The node that serves local queries; 0 for any */
-  constructor(machine: AnyMachine, parts: CallerParts, formats: EarlierFormats, localNode: () => number) {
+  constructor(machine: AnyMachine, parts: CallerParts, legacyReaderOf: LegacyReaderOf, localNode: () => number) {
     this.#machine = machine;
     this.version = machine.version;
     this.#code = new MachineCode(machine);
     this.#parts = parts;
-    this.#formats = formats;
+    this.#legacyReaderOf = legacyReaderOf;
     this.#localNode = localNode;
     this.order = new CallOrder(parts.runtime, parts.settings);
   }
@@ -89,20 +83,14 @@ export class MemberCaller implements MachineCaller {
   }
 
   readonly #sendCommands: Send = async (headKey, calls, options) => {
-    // Level 3 has no `ANY_VERSION`. Any reply but a bare one shows that the cluster is past that level.
-    const version = this.order.mayBatch ? ANY_VERSION : this.#machine.version;
-    const reply = await withTraceFallback(calls, (sent) =>
-      this.#send('call', headKey, { version, calls: sent }, options),
-    );
-    if (reply.kind === 'bare') return [reply.outcome];
-    this.order.mayBatch = true;
+    const reply = await this.#send('call', headKey, { version: ANY_VERSION, calls }, options);
     return reply.kind === 'outcomes' ? reply.outcomes : [];
   };
 
   #send(kind: 'call' | 'query', headKey: string, batch: Batch, options: InstanceOptions): Promise<Reply> {
     const { name } = batch.calls[0] as Call;
-    const standIn = (): Uint8Array => this.#formats.encode({ ...batch, calls: standInFor(batch.calls) });
-    const request = { kind, headKey, name, body: this.#formats.encode(batch), standIn, near: this.#localNode() };
+    const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(batch.calls) });
+    const request = { kind, headKey, name, body: encodeBatch(batch), standIn, near: this.#localNode() };
     return sendCalls(this.#parts.sender, request, options);
   }
 
@@ -136,13 +124,11 @@ export class MemberCaller implements MachineCaller {
 
   ownIndex(name: string): OwnIndex | undefined {
     const newest = this.#code.newestIndexes.find((index) => index.name === name);
-    const all = versionsOf(this.#machine).flatMap(({ version }) => this.#code.indexes(version)?.all ?? []);
-    const texts = all.flatMap((index) => (index.name === name ? index.signature : []));
-    return newest && { asker: { node: this.#localNode(), text: newest.signature, declared: newest.declared }, texts };
+    return newest && { asker: { node: this.#localNode(), text: newest.signature, declared: newest.declared } };
   }
 
   #decoderOf(headKey: string): (pairs: Pairs) => Promise<InstanceState> {
-    return stateDecoder(this.#parts.runtime, headKey, this.#formats.stateReaderOf(headKey));
+    return stateDecoder(this.#parts.runtime, headKey, this.#legacyReaderOf(headKey));
   }
 }
 

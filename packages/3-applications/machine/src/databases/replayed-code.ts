@@ -30,18 +30,15 @@ export interface RanBatch {
 export class ReplayedCode implements CommandCode {
   readonly #machine: AnyMachine;
   readonly #batch: RanBatch;
-  readonly #refusal: FlotillaError | undefined;
   /** By the identity of their arguments, since the runner copies some calls, and skips others. */
   readonly #records: ReadonlyMap<Uint8Array, RanCall>;
   readonly #counted = new Set<Uint8Array>();
   /** The failed calls whose turn has come. */
   readonly failed: Set<RanCall> = new Set();
 
-  /** @param refusal The error for each command that has an action */
-  constructor(machine: AnyMachine, batch: RanBatch, refusal: FlotillaError | undefined) {
+  constructor(machine: AnyMachine, batch: RanBatch) {
     this.#machine = machine;
     this.#batch = batch;
-    this.#refusal = refusal;
     this.#records = new Map(batch.calls.map((ran) => [ran.call.args, ran]));
   }
 
@@ -78,7 +75,6 @@ export class ReplayedCode implements CommandCode {
       this.failed.add(ran);
       settle(outcome);
     }
-    if (actions.length > 0 && this.#refusal !== undefined) throw this.#refusal;
     let id = '';
     const now = timeOfCommand(this.#batch.nowMs, circumstances.dueTimer);
     const post = { ...circumstances.post, newId: () => id };

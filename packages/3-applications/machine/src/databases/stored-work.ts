@@ -68,7 +68,7 @@ export function writerOfWork(store: KvStore, key: string, work: Uint8Array): (()
   return isStale ? undefined : () => (entry.removesInstance ? replaceKeys : writeKeys)(store, key, entry);
 }
 
-/** From cluster level 10. Each staged key has further keys to write. See `restoredWork`. */
+/** Each staged key has further keys to write. See `restoredWork`. */
 function replaceKeys(store: KvStore, key: string, entry: ChangeEntry): void {
   const staged = entry.staged.map((suffix) => decodeEntry(store.latest(key + suffix)?.value.slice() as Uint8Array));
   deleteWork(store, key);

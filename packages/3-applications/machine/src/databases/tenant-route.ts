@@ -33,8 +33,6 @@ export interface DatabaseHandler extends TenantRoute {
   ownsQuery(request: QueryRequest, instance: InstanceAddress, batch: Batch): boolean;
   call(request: CallRequest, instance: InstanceAddress, batch: Batch): void;
   query(request: QueryRequest, instance: InstanceAddress, batch: Batch): void;
-  /** @throws {FlotillaError} if the cluster has only tenants, and cannot store keys or instances yet */
-  checkLevelForKeys(): void;
   addToReport(report: MachinesReport): MachinesReport;
   isFollowed(): boolean;
   readonly keepFiles: NonNullable<CallHandler['keepFiles']>;

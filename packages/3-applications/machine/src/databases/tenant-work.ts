@@ -1,7 +1,7 @@
 // The second pass over the commands of a tenant. `BatchRunner` gets what their SQL has recorded, in place of typed
 // commands. So quotas, receivers, attempts and receipts follow the same rules as for instances.
 import { toHex } from '@flotilla/bytes';
-import { internalError, isFlotillaError } from '@flotilla/errors/internal';
+import { internalError } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';
 import {
@@ -14,7 +14,7 @@ import {
   type Steps,
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
-import { ANY_VERSION, type AttemptName, type Call, FeatureLevel } from '@flotilla/protocol/internal';
+import { ANY_VERSION, type AttemptName, type Call } from '@flotilla/protocol/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { timeAfter } from '../instance/instance-time.js';
 import { PendingChanges } from '../instance/pending-changes.js';
@@ -114,7 +114,7 @@ export class TenantWork {
 
   /** Returns a promise, which never rejects, if the time for commands must be checked first. */
   checkClock(group: number): Promise<void> | undefined {
-    return this.#parts.node.mayUse(FeatureLevel.databases) ? this.#parts.clock.check(group) : undefined;
+    return this.#parts.clock.check(group);
   }
 
   /** It reads one key. @param stored The key of the tenant's record */
@@ -207,11 +207,6 @@ export class TenantWork {
     });
   }
 
-  /** Whether all members can apply a restore. If not, it asks for the cluster level. */
-  mayRestore(): boolean {
-    return this.#parts.level.demand(FeatureLevel.restoredTimers) === undefined;
-  }
-
   /** @param saved See `decodeSavedWork` @throws {FlotillaError} InvalidArgument, QuotaExceeded */
   restore(tenant: StoredInstance, saved: Uint8Array): RestoredWork {
     const { groups, clock } = this.#parts;
@@ -246,13 +241,9 @@ export class TenantWork {
   }
 
   #replay<T>(tenant: StoredInstance, batch: RanBatch, run: (plan: Plan, code: ReplayedCode) => T): Replayed<T> {
-    const { groups, level, outboxCount } = this.#parts;
+    const { groups, outboxCount } = this.#parts;
     const { group, address } = tenant;
-    const early = batch.calls.some(({ actions }) => actions.length > 0)
-      ? level.demand(FeatureLevel.databases)
-      : undefined;
-    if (isFlotillaError(early, 'NotReady')) throw early;
-    const code = new ReplayedCode(this.#machines.get(address.machine) as AnyMachine, batch, early);
+    const code = new ReplayedCode(this.#machines.get(address.machine) as AnyMachine, batch);
     const isCreated = batch.calls.some(({ outcome }) => isReturned(outcome));
     const setsTimers = batch.calls.some(({ actions }) => actions.some(({ method }) => method === 'schedule'));
     const outbox = outboxOf(pipelineOf(tenant, isCreated, setsTimers ? batch.nowMs : 0));
@@ -268,9 +259,7 @@ export class TenantWork {
       version: FIRST_HEAD.version,
       quotaRefusal: growthRefusal(groups.quota, group, false),
       waiting: outboxCount(group, address),
-      takesAnyText: true,
       mayAppend: false,
-      keepsFailedCommands: true,
     };
     const result = run(plan, code);
     if (changes.removesInstance) outbox.deleteKeptTimers();

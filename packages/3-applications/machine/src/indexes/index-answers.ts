@@ -2,7 +2,6 @@
 import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { IndexAnswer, IndexAsker } from '@flotilla/machine-format/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { IndexKeeper, KeeperParts } from './index-keeper.js';
 import { type Holding, type Holdings, mainOf } from './index-plan.js';
 
@@ -20,7 +19,6 @@ type AnswerParts = KeeperParts & { readonly keeper: IndexKeeper };
 export async function answerAboutIndex(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {
   const { store, machine, index, asker } = question;
   const indexVersions = parts.indexVersions.of(machine);
-  if (indexVersions === undefined) return answerByText(parts, question);
   const settling = indexVersions.whenSettled();
   // Another member can answer meanwhile, unless the question is about this one's code.
   if (settling !== undefined && asker?.node !== parts.node.nodeId)
@@ -54,20 +52,6 @@ function indexVersionFor(index: string, asker: IndexAsker | undefined, holdings:
   // The caller has the code but is not a member, such as a tab without a replica.
   const alike = [...holdings.values()].flat().filter(isSame);
   return (alike.find(({ indexVersion }) => indexVersion === main?.indexVersion) ?? alike[0] ?? main)?.indexVersion;
-}
-
-async function answerByText(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {
-  const { node, machines, members, keeper } = parts;
-  const { store, machine, index } = question;
-  const own = machines.codeOf(machine)?.indexes(members.choice(machine).version)?.all;
-  const signature = own?.find(({ name }) => name === index)?.signature;
-  if (signature === undefined) {
-    await checkKnown(parts, question);
-    return { signature, obstacle: 'not all members run the code that has it' };
-  }
-  if (!node.mayUse(FeatureLevel.indexes))
-    return { signature, obstacle: `indexes need cluster level ${FeatureLevel.indexes}` };
-  return { signature, obstacle: keeper.progressOf(store, machine).obstacles.get(index)?.reason };
 }
 
 async function checkKnown({ memberIndexes }: AnswerParts, { machine, index }: IndexQuestion): Promise<void> {

@@ -1,8 +1,7 @@
 import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
-import { notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
+import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
@@ -13,7 +12,7 @@ import { type BuildSpec, IndexBuilder } from './index-builder.js';
 import { IndexBuilds } from './index-builds.js';
 import type { IndexVersions } from './index-versions.js';
 import { type IndexFailurePrinter, publicReasonOf } from './index-failure.js';
-import { type IndexPlan, signaturesOf } from './index-plan.js';
+import type { IndexPlan } from './index-plan.js';
 import { type InstanceWalks, vshardsByGroup } from './instance-walks.js';
 import type { MemberIndexes } from './member-indexes.js';
 
@@ -72,8 +71,7 @@ export class IndexKeeper {
 
   /** Call it several times a second. */
   check(): void {
-    const { node, groups, machines } = this.#parts;
-    if (!node.mayUse(FeatureLevel.indexes)) return;
+    const { groups, machines } = this.#parts;
     for (const group of groups.groups()) {
       const store = groups.machine(group)?.store;
       if (store !== undefined) for (const machine of machines.names) this.#look(group, store, machine);
@@ -96,7 +94,7 @@ export class IndexKeeper {
     const progress = this.progressOf(store, machine);
     const code = machines.codeOf(machine);
     const version = members.knownVersion(machine);
-    const plan = indexVersions.planOf(machine, version);
+    const plan = indexVersions.of(machine).plan;
     const isDue = runtime.now() >= progress.nextLookAt || (plan !== progress.plan && progress.nextLookAt < Infinity);
     if (this.#isStopped || this.#running >= RUNNING_MAX || !isDue || code?.indexes(version) === undefined) return;
     const checkedFor = this.#codeOfMembers(machine, version, plan);
@@ -109,13 +107,13 @@ export class IndexKeeper {
     if (vshards === undefined) return;
     const spec = { group, store, machine, code, version, plan, vshards };
     if (isChecked && IndexBuilder.unfinished(spec).length === 0) return this.#rest(progress, store, checkedFor);
-    void indexVersions.of(machine)?.whenSettled();
-    if (indexVersions.of(machine)?.isSettled !== false) void this.#build(spec, progress, isChecked);
+    void indexVersions.of(machine).whenSettled();
+    if (indexVersions.of(machine).isSettled) void this.#build(spec, progress, isChecked);
   }
 
   /** Changes with each start of a member, since that one may have led a group with other code before. */
   #codeOfMembers(machine: string, version: number, { signatures }: IndexPlan): string {
-    return `${version} ${this.#parts.members.starts} ${signatures} ${this.#parts.indexVersions.of(machine)?.suspicion}`;
+    return `${version} ${this.#parts.members.starts} ${signatures} ${this.#parts.indexVersions.of(machine).suspicion}`;
   }
 
   #rest(progress: Progress, { revision }: KvStore, checkedFor: string): void {
@@ -136,7 +134,6 @@ export class IndexKeeper {
     try {
       // A new leader may still be replaying its log.
       await node.readIndex(spec.group);
-      await this.#checkMembersAgree(spec);
       const builder = (progress.builder = this.#builderOf(spec));
       await builder.run(isChecked);
       progress.checkedFor = checkedFor;
@@ -156,33 +153,20 @@ export class IndexKeeper {
 
   #builderOf(spec: BuildSpec): IndexBuilder {
     const { runtime, groups, instanceWalks, lists, indexVersions, proposerFor } = this.#parts;
-    const { group, machine, version, plan } = spec;
+    const { group, machine, plan } = spec;
     return new IndexBuilder(spec, {
       walks: instanceWalks,
       lists,
       proposer: proposerFor(group),
       id: 2 + Math.floor(runtime.random() * 2 ** 48),
-      isCurrent: () => indexVersions.planOf(machine, version) === plan,
+      isCurrent: () => indexVersions.of(machine).plan === plan,
       hasRoom: (entries) =>
         growthRefusal(groups.quota, group, false) === undefined &&
         (groups.quota.state === 'room' ||
           entries === 'missing' ||
           (entries === 'replacing' && groups.quota.uses.every(({ used, limit }) => used < REPLACING_UNTIL * limit))),
-      doubt: (example) => indexVersions.of(machine)?.doubt(example),
+      doubt: (example) => indexVersions.of(machine).doubt(example),
     });
-  }
-
-  /** Below cluster level 8, leaders with different indexes would undo each other's builds. */
-  async #checkMembersAgree({ machine, version, plan }: BuildSpec): Promise<void> {
-    const { node, indexVersions, memberIndexes } = this.#parts;
-    if (indexVersions.of(machine) !== undefined) return;
-    const members = await memberIndexes.ofLiveMembers(machine);
-    for (const [member, versions] of members) {
-      const theirs = versions.find((each) => each.version === version)?.indexes;
-      // A member without this version runs no commands.
-      if (theirs === undefined || signaturesOf(theirs) === plan.signatures) continue;
-      throw notReady(`the members ${node.nodeId} and ${member} have different indexes, as during a deploy`);
-    }
   }
 
   #obstaclesOf(machine: string, { gaps }: IndexBuilder): Progress['obstacles'] {

@@ -36,18 +36,16 @@ export class IndexMonitor {
 
   /** One item for each index that a live member has. */
   report(): BuildReport[] {
-    const { machines, members, indexVersions } = this.#parts;
+    const { machines, indexVersions } = this.#parts;
     return machines.names.flatMap((machine) => {
-      const { locations } = indexVersions.planOf(machine, members.knownVersion(machine));
+      const { locations } = indexVersions.of(machine).plan;
       return [...new Set(locations.map(({ index }) => index))].map((index) => this.#reportOf(machine, index));
     });
   }
 
   #reportOf(machine: string, index: string): BuildReport {
-    const { node, groups, members, leadership, indexVersions, keeper, instancesIn } = this.#parts;
-    const locations = indexVersions
-      .planOf(machine, members.knownVersion(machine))
-      .locations.filter((each) => each.index === index);
+    const { node, groups, leadership, indexVersions, keeper, instancesIn } = this.#parts;
+    const locations = indexVersions.of(machine).plan.locations.filter((each) => each.index === index);
     const byVersion = [...Map.groupBy(locations, ({ indexVersion }) => indexVersion).values()];
     const total = { machine, index, vshardsLeft: 0, instances: 0, instancesLeft: 0, obstacle: null as string | null };
     for (const [group, vshards] of vshardsByGroup(node.routing())) {

@@ -1,6 +1,5 @@
 // Which entries a leader keeps for each instance of a machine. It follows from what the live members hold.
 import { type IndexLocation, mainLocationOf, sideLocationOf } from '@flotilla/protocol/internal';
-import type { CodedIndex } from './index-code.js';
 
 /** What one member says about one index of its newest code. */
 export interface Holding {
@@ -41,17 +40,6 @@ export interface IndexPlan {
 
 export function signaturesOf(locations: readonly IndexLocation[]): string {
   return locations.map(({ signature }) => signature).join('');
-}
-
-/** Below cluster level 8, a leader keeps just the indexes of the version in which commands run. */
-export function planByText(version: number, indexes: readonly CodedIndex[]): IndexPlan {
-  const locations = indexes.map(({ name, signature }) => ({
-    ...mainLocationOf(name, signature),
-    index: name,
-    indexVersion: signature,
-    holders: undefined,
-  }));
-  return { version, locations, signatures: signaturesOf(locations) };
 }
 
 export function planOf(self: number, version: number, holdings: Holdings): IndexPlan {

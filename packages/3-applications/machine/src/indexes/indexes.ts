@@ -14,8 +14,6 @@ export interface Indexes {
   build(): void;
   /** Answers the question `index`. */
   answer(store: KvStore, machine: string, call: Call): Promise<IndexAnswer>;
-  /** See `CallHandler.awaitsLevel`. */
-  awaitsLevel(): boolean;
   readonly report: IndexMonitor['report'];
   stop(): void;
 }
@@ -32,7 +30,6 @@ export function indexesOf(given: CheckParts & { instancesIn(group: number, machi
     build: () => parts.keeper.check(),
     answer: (store, machine, call) =>
       answerAboutIndex(parts, { store, machine, index: call.name, asker: askerIn(call) }),
-    awaitsLevel: () => parts.indexVersions.awaitsLevel,
     report: () => monitor.report(),
     stop() {
       parts.keeper.stop();

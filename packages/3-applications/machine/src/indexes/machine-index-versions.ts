@@ -147,7 +147,7 @@ export class MachineIndexVersions {
     return this.doubt(example);
   }
 
-  /** Call it several times a second, from cluster level 8. */
+  /** Call it several times a second. */
   tick(): void {
     if (!this.#isInUse) return;
     this.#update();

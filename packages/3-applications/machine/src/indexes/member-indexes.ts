@@ -1,6 +1,6 @@
 import { list, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { FeatureLevel, type IndexLocation } from '@flotilla/protocol/internal';
+import type { IndexLocation } from '@flotilla/protocol/internal';
 import { versionsOf } from '../define-machine.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { MemberCode } from '../replica/member-code.js';
@@ -56,7 +56,7 @@ export class MemberIndexes {
   async #factsOf(node: number): Promise<readonly VersionFacts[]> {
     const peers = this.#peers;
     if (node === peers.nodeId) return this.#own;
-    if ((peers.understoodLevelOf(node) ?? 0) < FeatureLevel.indexes) return [];
+    if (!peers.isReachable(node)) return [];
     const [hostEpoch, heard] = [peers.hostEpochOf(node), this.#heard.get(node)];
     if (heard !== undefined && heard.hostEpoch === hostEpoch) return heard.facts;
     const facts = await peers.call(node, MACHINE_INDEXES, {});

@@ -173,7 +173,10 @@ function needsMigration(code: MachineCode, { address, state }: Visited): boolean
     return code.stateIn(code.version, state) !== state.current || state.current.deleted === undefined;
   } catch (error) {
     if (isFlotillaError(error, 'IncompatibleVersion')) throw error;
-    const { name, message } = failureOf(thrownBy(error), false);
-    throw invalidArgument('migrate', `the instance ${shown(address.userKey)} cannot be migrated: ${name}: ${message}`);
+    const { name, message } = failureOf(thrownBy(error));
+    throw invalidArgument(
+      'migrate',
+      `the instance ${shown(address.userKey)} cannot be migrated: ${name}: ${message}`.toWellFormed(),
+    );
   }
 }

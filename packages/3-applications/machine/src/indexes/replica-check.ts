@@ -55,8 +55,7 @@ export class ReplicaCheck {
   tick(): void {
     const { runtime, jobs } = this.#parts;
     const indexVersions = this.#parts.indexVersions.of(this.#machine);
-    if (indexVersions === undefined || this.#locationsIn(indexVersions).length === 0 || this.#doubts >= DOUBTS_MAX)
-      return;
+    if (this.#locationsIn(indexVersions).length === 0 || this.#doubts >= DOUBTS_MAX) return;
     if (!this.#hasBegun && indexVersions.isSettled) void this.#checkAll(indexVersions);
     if (runtime.now() < this.#nextLookAt) return;
     this.#nextLookAt = Infinity;

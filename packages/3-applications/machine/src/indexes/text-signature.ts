@@ -5,8 +5,8 @@ const TOKEN = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/.*|\/\*[^]*?\*\/|[\w$]+|=>|\S/g
 
 /**
  * Changes when the function is edited. It ignores spaces, comments, quotes, optional signs and the name of the
- * parameter, but not all that bundlers and runtimes change. So it identifies an index only below cluster level 8, where
- * it must stay as release 0.7 computes it. Otherwise it is just the first choice for the id of a new version.
+ * parameter, but not all that bundlers and runtimes change. So it is just the first choice for the id of a new
+ * version. Stored indexes of release 0.7 have it as their id, so it must stay as it is.
  */
 export function signatureOf(name: string, version: number, valueOf: (state: never) => unknown): string {
   const tokens = (String(valueOf).match(TOKEN) ?? []).filter((token) => !/^(\/[/*]|;$)/.test(token));

@@ -1,4 +1,4 @@
-// What members ask each other about the versions of indexes, from cluster level 8.
+// What members ask each other about the versions of indexes.
 import { blob, flag, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { decodeValue, encodeValue, type FieldPath, type ShapedState } from '@flotilla/machine-format/internal';

@@ -33,11 +33,11 @@ export interface ChangeEntry {
   readonly puts: readonly Put[];
   /** The reply to the caller, or its end if its first parts are among the staged keys. */
   readonly reply: Uint8Array;
-  /** If the entry does not apply, its answer is `STALE_REPLY` and not an error. From cluster level 5. */
+  /** If the entry does not apply, its answer is `STALE_REPLY` and not an error. */
   readonly repliesIfStale?: true;
-  /** The entry does not apply while an import holds the instance. From cluster level 8. */
+  /** The entry does not apply while an import holds the instance. */
   readonly yieldsToImport?: true;
-  /** From cluster level 7. Without it, a new head means that code without indexes has changed the state. */
+  /** Without it, a new head means that code without indexes has changed the state. */
   readonly indexing?: Indexing | undefined;
 }
 

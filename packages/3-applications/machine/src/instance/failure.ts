@@ -17,31 +17,29 @@ export function fieldOf(thrown: unknown, name: string): unknown {
   }
 }
 
-/** What is stored of a thrown value. @param takesAnyText Whether half a surrogate pair stays; from cluster level 8 */
-export function failureOf(thrown: unknown, takesAnyText: boolean = true, depth: number = 0): Failure {
-  const stored = (text: string, lengthMax: number): string =>
-    takesAnyText ? cut(text, lengthMax) : cut(text, lengthMax).toWellFormed();
+/** What is stored of a thrown value.  */
+export function failureOf(thrown: unknown, depth: number = 0): Failure {
   const { name, message } = described(thrown);
   const lengthMax = depth === 0 ? TEXT_LENGTH_MAX : DETAIL_LENGTH_MAX;
   const code = fieldOf(thrown, 'code');
   const cause = depth < CAUSES_MAX ? causeOf(thrown) : undefined;
   return {
-    name: stored(name, lengthMax),
-    message: stored(message, lengthMax),
-    ...(typeof code === 'string' && { code: stored(code, DETAIL_LENGTH_MAX) }),
+    name: cut(name, lengthMax),
+    message: cut(message, lengthMax),
+    ...(typeof code === 'string' && { code: cut(code, DETAIL_LENGTH_MAX) }),
     ...(typeof code === 'number' && { code }),
-    ...(cause !== undefined && { cause: failureOf(cause, takesAnyText, depth + 1) }),
+    ...(cause !== undefined && { cause: failureOf(cause, depth + 1) }),
   };
 }
 
 /** A thrown value for the log, with its stack and those of its causes. */
 export function stackOf(thrown: unknown, depth: number = 0): string {
-  const { name, message, code, cause } = failureOf(thrown, false, depth);
+  const { name, message, code, cause } = failureOf(thrown, depth);
   const stack = fieldOf(thrown, 'stack');
   const heading = `${name}: ${message}${code === undefined ? '' : ` (${code})`}`;
   // V8 begins a stack with the name and the message, and the other engines do not.
   const frames = typeof stack === 'string' ? stack.slice(stack.indexOf('\n    at ') + 1) : '';
-  const own = `${heading}\n${cut(frames, STACK_LENGTH_MAX).toWellFormed()}`.trimEnd();
+  const own = `${heading}\n${cut(frames, STACK_LENGTH_MAX)}`.toWellFormed().trimEnd();
   return cause === undefined ? own : `${own}\ncaused by ${stackOf(causeOf(thrown), depth + 1)}`;
 }
 

@@ -81,7 +81,7 @@ export class PendingChanges {
     return this.patchBytes + this.#outgoingBytes + (this.timerChanges?.bytes ?? 0);
   }
 
-  /** Whether the entry keeps the indexes of its code right. Below cluster level 7 it does not. */
+  /** Whether the entry keeps the indexes of its code right. Those of tenants have none. */
   get keepsIndexes(): boolean {
     return this.#readEntries !== undefined;
   }

@@ -1,6 +1,5 @@
 import type { Peers } from '@flotilla/cluster/internal';
-import { type FlotillaError, isFlotillaError, limitExceeded } from '@flotilla/errors/internal';
-import { type Call, toOneByteString } from '@flotilla/protocol/internal';
+import { type FlotillaError, limitExceeded } from '@flotilla/errors/internal';
 import {
   type Failure,
   failureOutcome,
@@ -10,13 +9,11 @@ import {
   scheduledCommandOf,
   type Steps,
   type StoredOutboxItem,
-  throwIfRefused,
   thrownBy,
   timeOfTimer,
   TRACE_CONTEXT_PREFIX,
   versionOfTimer,
   workOfTimer,
-  withoutHalfPairs,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type IndexFailure, type IndexFailurePrinter, publicReasonOf, throwFailure } from '../indexes/index-failure.js';
@@ -27,8 +24,7 @@ import { timeAfter } from '../instance/instance-time.js';
 import type { MachineCode, Run } from '../instance/machine-code.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import type { Circumstances } from '../instance/run-context.js';
-import type { ReceivedBatch } from '../instance/received-batch.js';
-import type { OutboxLevel } from '../outbox/outbox-level.js';
+import { type Batch, type Call, toOneByteString } from '@flotilla/protocol/internal';
 import type { Post } from '../outbox/outgoing.js';
 import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
@@ -39,7 +35,7 @@ import { itemOfTimer, neededBy } from '../timers/kept-timers.js';
 import { setAside } from '../timers/set-aside.js';
 import type { TimerFailure } from '../timers/timer-failure.js';
 import type { FailedTimerWork, TimersRun } from '../timers/timer-keeper.js';
-import { type Wait, WAIT_FOR_ROOM, waitAfter, waitForCode } from '../timers/timer-waits.js';
+import { type Wait, WAIT_FOR_ROOM, waitForCode } from '../timers/timer-waits.js';
 
 /** A batch ends early after this time (ms), or with this many bytes of changes and outcomes. */
 const BATCH_MS = 100;
@@ -75,7 +71,6 @@ export interface RunnerParts {
   readonly runtime: Runtime;
   readonly clock: CheckedClock;
   readonly meter: Pick<RunMeter, 'ran'>;
-  readonly level: OutboxLevel;
   readonly post: Post;
   readonly tracing: Tracing;
   readonly peers: Peers;
@@ -98,11 +93,7 @@ export interface Plan {
   readonly quotaRefusal: FlotillaError | undefined;
   /** The committed effects and messages of the instance that have not ended. */
   readonly waiting: number;
-  /** Whether all members can read half of a surrogate pair. */
-  readonly takesAnyText: boolean;
   readonly mayAppend: boolean;
-  /** Whether a timer that throws, or whose code is missing, becomes failed work. */
-  readonly keepsFailedCommands: boolean;
   /** Set if the commands have run already, so that their batch cannot end early. It hears of each that counts. */
   readonly replayed?: (call: Call) => void;
   /** See `RecordedActions`. Their `cancel` has assumed that those timers are gone, so none may follow a kept one. */
@@ -117,7 +108,6 @@ export class BatchRunner {
   readonly #runtime: Runtime;
   readonly #clock: CheckedClock;
   readonly #meter: RunnerParts['meter'];
-  readonly #level: OutboxLevel;
   readonly #post: Post;
   readonly #tracing: Tracing;
   readonly #peers: Peers;
@@ -125,12 +115,11 @@ export class BatchRunner {
   readonly #hasRoomForFailedTimer: RunnerParts['hasRoomForFailedTimer'];
   readonly #random: () => number;
 
-  constructor({ runtime, clock, meter, level, post, tracing, peers, indexFailures, ...parts }: RunnerParts) {
+  constructor({ runtime, clock, meter, post, tracing, peers, indexFailures, ...parts }: RunnerParts) {
     this.#hasRoomForFailedTimer = parts.hasRoomForFailedTimer;
     this.#peers = peers;
     this.#indexFailures = indexFailures;
     this.#tracing = tracing;
-    this.#level = level;
     this.#post = post;
     this.#runtime = runtime;
     this.#clock = clock;
@@ -138,13 +127,8 @@ export class BatchRunner {
     this.#random = () => runtime.random();
   }
 
-  *run(plan: Plan, batch: ReceivedBatch): Steps<Reply> {
+  *run(plan: Plan, batch: Batch): Steps<Reply> {
     const { code, version } = plan;
-    if (batch.wantsBareOutcome === true) {
-      const outcome = this.#outcome(plan, batch, batch.calls[0] as Call);
-      if (outcome instanceof Error) throw outcome;
-      return { kind: 'bare', outcome: throwIfRefused(outcome) };
-    }
     const begun = this.#runtime.now();
     const outcomes = [];
     let bytes = 0;
@@ -155,10 +139,6 @@ export class BatchRunner {
         yield;
       }
       const outcome = this.#outcome(plan, batch, call);
-      if (outcome instanceof Error) {
-        if (outcomes.length === 0) throw outcome;
-        break;
-      }
       outcomes.push(outcome);
       bytes += outcome.length;
       // The effect decides whether its later calls are still wanted.
@@ -167,8 +147,7 @@ export class BatchRunner {
     return { kind: 'outcomes', outcomes };
   }
 
-  /** An error in place of the outcome means that the caller should send the call again. */
-  #outcome(plan: Plan, batch: ReceivedBatch, call: Call): Uint8Array | Error {
+  #outcome(plan: Plan, batch: Batch, call: Call): Uint8Array {
     const { address, changes, version, choice } = plan;
     const span = this.#tracing.start('command', address, call);
     const begun = this.#runtime.now();
@@ -177,11 +156,8 @@ export class BatchRunner {
       const argumentsVersion = batch.attempt && plan.outbox.requireAttempt(batch.attempt);
       const circumstances = this.#circumstances(plan, { caller: batch.caller, argumentsVersion }, span.trace);
       choice.checkCommand(version, call.name);
-      const run = span.run(() => runCommand(plan, call, circumstances));
+      const run = span.run(() => plan.code.command(changes.state, version, call, circumstances));
       if (run.indexFailure !== undefined) throwFailure(run.indexFailure);
-      const early = this.#belowLevel(run);
-      if (isFlotillaError(early, 'NotReady')) return early;
-      if (early !== undefined) throw early;
       checkOutbox(plan, run);
       if (needsRoom(plan, run)) throw plan.quotaRefusal as FlotillaError;
       changes.accept(run, circumstances.now);
@@ -215,7 +191,6 @@ export class BatchRunner {
       const isWanted = changes.timers.timerOf(id) !== undefined && changes.state.current.version > 0;
       const missing = isWanted ? code.missingFor(version, neededBy(id, call)) : undefined;
       if (missing !== undefined) {
-        if (!plan.keepsFailedCommands) return { failures, failedWork, wait: { for: 'code', reason: missing } };
         failedWork.push(setAside(outbox, id, call, missing, this.#clock.nowMs()));
         continue;
       }
@@ -244,12 +219,8 @@ export class BatchRunner {
   /** A `done` or `failed` is always kept: it may be a refund. */
   #keepFailedTimer(plan: Plan, id: string, call: Call, thrown: unknown): FailedTimerWork {
     const isPlain = workOfTimer(id) === undefined;
-    const item = {
-      ...itemOfTimer(id, call, failureOf(thrown, plan.takesAnyText), this.#clock.nowMs()),
-      ...(isPlain && !this.#level.knowsKeptTimers && { mayBeCancelled: true }),
-    };
-    const isKept =
-      plan.keepsFailedCommands && (!isPlain || this.#hasRoomForFailedTimer(plan.address.machine, call.name));
+    const item = itemOfTimer(id, call, failureOf(thrown), this.#clock.nowMs());
+    const isKept = !isPlain || this.#hasRoomForFailedTimer(plan.address.machine, call.name);
     if (isKept) plan.outbox.keepTimer(item);
     return { item: publicItemOf(item), isKept, error: stackOf(thrown) };
   }
@@ -271,7 +242,7 @@ export class BatchRunner {
         if (wait !== undefined) return { refusals, thrown, wait };
       } catch (error) {
         thrown.set(item, thrownBy(error));
-        refusal = failureOf(thrownBy(error), plan.takesAnyText);
+        refusal = failureOf(thrownBy(error));
       }
       refusals.push(refusal);
       changes.puts.push(receipt(refusal));
@@ -294,11 +265,9 @@ export class BatchRunner {
     const begun = this.#runtime.now();
     let hasSucceeded = false;
     try {
-      const run = span.run(() => runCommand(plan, call, circumstances));
+      const run = span.run(() => plan.code.command(changes.state, version, call, circumstances));
       if (run.indexFailure !== undefined) return this.#waitForIndex(address, run.indexFailure);
-      const early = this.#belowLevel(run);
-      const wait =
-        early === undefined ? (needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
+      const wait = needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined;
       if (wait === undefined) {
         changes.accept(run, circumstances.now);
         changes.growth -= freedBytes;
@@ -318,10 +287,6 @@ export class BatchRunner {
   #waitForIndex({ machine }: InstanceAddress, failure: IndexFailure): Wait {
     this.#indexFailures.print(machine, failure);
     return { for: 'code', reason: publicReasonOf(failure, this.#peers.nodeId) };
-  }
-
-  #belowLevel({ outgoing }: Run): FlotillaError | undefined {
-    return outgoing === undefined || outgoing.count === 0 ? undefined : this.#level.demand();
   }
 
   #mustEnd({ changes, replayed }: Plan, begun: number, outcomeBytes: number): boolean {
@@ -357,11 +322,6 @@ export class BatchRunner {
       keysOfWork: outbox.keysOfWork,
     };
   }
-}
-
-function runCommand({ code, changes, version, takesAnyText }: Plan, call: Call, circumstances: Circumstances): Run {
-  const run = (): Run => code.command(changes.state, version, call, circumstances);
-  return takesAnyText ? run() : withoutHalfPairs(run);
 }
 
 /** Only callers are held back. The timers and messages of a full instance go on, so that none is lost. */

@@ -3,7 +3,7 @@ import { stopReplica, type UncopiedSink } from '@flotilla/cluster/internal';
 import { InvariantViolation } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
-import { type CallOperation, encodeCommand, FeatureLevel, isErrorBody } from '@flotilla/protocol/internal';
+import { type CallOperation, encodeCommand, isErrorBody } from '@flotilla/protocol/internal';
 import { encodeReply, type Reply, staleRun, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
@@ -114,7 +114,7 @@ export class EntryProposals {
    */
   yielding(store: KvStore, { stored }: InstanceAddress, entry: ChangeEntry): ChangeEntry {
     if (isHeld(store, stored)) throw heldByImport();
-    return this.#parts.node.mayUse(FeatureLevel.erasure) ? { ...entry, yieldsToImport: true } : entry;
+    return { ...entry, yieldsToImport: true };
   }
 
   /** Makes a change that no caller has asked for, in turn with the commands. Resolves once it is applied. */
@@ -179,8 +179,7 @@ export class EntryProposals {
     // If a part does not apply, neither does the last entry, whose answer says so.
     const stage = (entry: ChangeEntry): Promise<unknown> =>
       this.log(group, operationOf(address, forStaging(entry), netGrowthOf(changes)));
-    const mayLeaveTimers = this.#parts.node.mayUse(FeatureLevel.removalsInSteps);
-    const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply, mayLeaveTimers);
+    const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply, true);
     keyChanges.push(changedKeysOf(changes));
     return entry;
   }

@@ -39,12 +39,10 @@ export function* index(
   const isBuilding = ofBuild !== undefined && changes.keepsIndexes && state.head.id !== 0;
   if (!(changes.needsIndexing || isBuilding) || code === undefined) return;
   const indexVersions = parts.indexVersions.of(machine);
-  const isNeeded =
-    indexVersions?.isInUse === true ||
-    (indexVersions && new IndexBuilds(store, machine).hasBuild(vshardOfKey(address.key)));
-  const settling = isNeeded === true ? indexVersions.whenSettled() : undefined;
+  const isNeeded = indexVersions.isInUse || new IndexBuilds(store, machine).hasBuild(vshardOfKey(address.key));
+  const settling = isNeeded ? indexVersions.whenSettled() : undefined;
   if (settling !== undefined) yield settling;
-  const plan = ofBuild ?? parts.indexVersions.planOf(machine, state.current.version);
+  const plan = ofBuild ?? indexVersions.plan;
   const asked = parts.lists.listOf({
     machine,
     code,

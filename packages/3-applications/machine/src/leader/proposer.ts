@@ -2,7 +2,6 @@ import { toHex } from '@flotilla/bytes';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
-import { type Call, ENTRIES_SUFFIX, FeatureLevel } from '@flotilla/protocol/internal';
 import {
   REMOVAL,
   type Reply,
@@ -21,15 +20,13 @@ import { type ChangeEntry, emptyEntry, NO_STATE } from '../instance/change-entry
 import { heldByImport, isHeld } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
-import type { ReceivedBatch } from '../instance/received-batch.js';
+import { type Batch, type Call, ENTRIES_SUFFIX } from '@flotilla/protocol/internal';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
-import type { OutboxLevel } from '../outbox/outbox-level.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { retryOrDropOf } from '../outbox/retry-or-drop.js';
 import type { CodeChoice } from '../replica/code-choice.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
-import type { TextAppends } from '../replica/text-appends.js';
 import type { Tracing } from '../replica/tracing.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
@@ -45,9 +42,7 @@ export interface ProposerParts
   extends ProposalParts, Pick<RunnerParts, 'peers' | 'indexFailures' | 'hasRoomForFailedTimer'> {
   readonly meter: RunMeter;
   readonly members: MemberCode;
-  readonly level: OutboxLevel;
   readonly tracing: Tracing;
-  readonly appends: TextAppends;
   /** The process that may start new effects. See `StoredOutboxItem.runner`. */
   readonly runner: () => string;
   /** The committed effects and messages of an instance. */
@@ -79,30 +74,25 @@ export class Proposer {
     this.#entries = new EntryProposals(parts);
   }
 
-  propose(request: CallRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+  propose(request: CallRequest, address: InstanceAddress, batch: Batch): void {
     this.#parts.jobs.add(address.stored, this.#run(request, address, batch), request.fail);
   }
 
-  *#run(request: CallRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
-    const { node } = this.#parts;
+  *#run(request: CallRequest, address: InstanceAddress, batch: Batch): Steps {
     const { group, session } = request;
-    const mayReply = batch.wantsBareOutcome !== true && node.mayUse(FeatureLevel.staleReplies);
-    const forCaller = (entry: ChangeEntry): ChangeEntry => (mayReply ? { ...entry, repliesIfStale: true } : entry);
+    const forCaller = (entry: ChangeEntry): ChangeEntry => ({ ...entry, repliesIfStale: true });
     const skip = (): void => request.propose(operationOf(address, forCaller(emptyEntry(NO_STATE)), 0));
     // The group refuses this proposal, and names its leader.
     if (!request.isLeader()) return skip();
     const store = request.store();
     const run = this.#withoutCode(address, batch) ?? this.#commands(group, store, address, batch);
     // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
-    if (session !== undefined && batch.wantsBareOutcome !== true && this.#recent.isRepeat(session)) return skip();
+    if (session !== undefined && this.#recent.isRepeat(session)) return skip();
     yield* this.#entries.forRequest(request, store, address, run, forCaller);
   }
 
   /** The change for a removal, or for an operator's retry or drop. No grant of a token allows these. */
-  #withoutCode(
-    { machine }: InstanceAddress,
-    { calls, caller, question, attempt }: ReceivedBatch,
-  ): Change<Reply> | undefined {
+  #withoutCode({ machine }: InstanceAddress, { calls, caller, question, attempt }: Batch): Change<Reply> | undefined {
     const call = calls[0] as Call;
     if (caller !== undefined || attempt !== undefined) return undefined;
     if (question !== 'work')
@@ -121,17 +111,16 @@ export class Proposer {
 
   /** Begins the changes of the next entry. */
   readonly #outboxOf = (pipeline: Pipeline): ProposedOutbox => {
-    const readEntries = this.#parts.node.mayUse(FeatureLevel.indexes)
-      ? () => proposedKey(pipeline, ENTRIES_SUFFIX)
-      : undefined;
-    const changes = new PendingChanges(pipeline.state, (id) => proposedKey(pipeline, TIMER_PREFIX + id), readEntries);
-    if (pipeline.state.head.hasAppends && !this.#parts.appends.areAllowed(pipeline.address))
-      changes.patches = undefined;
+    const changes = new PendingChanges(
+      pipeline.state,
+      (id) => proposedKey(pipeline, TIMER_PREFIX + id),
+      () => proposedKey(pipeline, ENTRIES_SUFFIX),
+    );
     return new ProposedOutbox(pipeline, changes);
   };
 
   /** @throws {FlotillaError} NotReady if another member should run them, and as `MachineTable.require` does */
-  #commands(group: number, store: KvStore, address: InstanceAddress, batch: ReceivedBatch): Change<Reply> {
+  #commands(group: number, store: KvStore, address: InstanceAddress, batch: Batch): Change<Reply> {
     const { machines, members, leadership } = this.#parts;
     const code = machines.require(group, store, address);
     const choice = members.choice(address.machine);
@@ -156,14 +145,12 @@ export class Proposer {
     { code, choice }: Pick<Plan, 'code'> & { choice: CodeChoice },
     caller?: string,
   ): Plan {
-    const { node, groups, members, outboxCount, appends } = this.#parts;
+    const { groups, members, outboxCount } = this.#parts;
     const { address, state } = pipeline;
     members.noteStored(address.machine, state.current.version);
     const outbox = this.#outboxOf(pipeline);
     return {
-      takesAnyText: node.mayUse(FeatureLevel.streamedText),
-      keepsFailedCommands: node.mayUse(FeatureLevel.callsOfEffects),
-      mayAppend: appends.areAllowed(address),
+      mayAppend: true,
       address,
       code,
       choice,
@@ -183,14 +170,14 @@ export class Proposer {
   }
 
   *#runTimers(group: number, pipeline: Pipeline, untilMs: number): ReturnType<OwnChange<TimersRun>> {
-    const { node, clock } = this.#parts;
+    const { clock } = this.#parts;
     const { store, address } = pipeline;
     const due = dueTimers(store, address.stored, untilMs);
     const [first] = due.values();
     const plan = this.#planForAccepted(group, pipeline, first);
     const run = yield* this.#runner.runTimers(plan, due);
     const { changes } = plan;
-    if (node.mayUse(FeatureLevel.timerTraces)) plan.outbox.noteFailedTimers(run.failures, clock.nowMs());
+    plan.outbox.noteFailedTimers(run.failures, clock.nowMs());
     return [changes.timerChanges && changes, run];
   }
 

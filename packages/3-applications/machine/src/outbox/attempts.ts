@@ -8,13 +8,7 @@ import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.
 import type { Leadership } from '../leader/leadership.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type AttemptEnd, attemptOf, NO_RUNNER } from './effect-item.js';
-import {
-  ATTEMPT_STATUS,
-  type AttemptReport,
-  type EffectOfRunner,
-  knowsDetails,
-  type RunnerStatus,
-} from './effect-requests.js';
+import { ATTEMPT_STATUS, type AttemptReport, type EffectOfRunner, type RunnerStatus } from './effect-requests.js';
 import type { MailRouter } from './mail-requests.js';
 import type { Turn } from './outbox-keeper.js';
 import type { Recorder } from './recorder.js';
@@ -153,7 +147,7 @@ export class Attempts {
   async statusAt(effect: EffectOfRunner): Promise<RunnerStatus> {
     const { peers } = this.#parts;
     const member = memberOfRunner(effect.runner);
-    if (member === peers.nodeId || !knowsDetails(peers, member)) return 'gone';
+    if (member === peers.nodeId || !peers.isReachable(member)) return 'gone';
     return peers.call(member, ATTEMPT_STATUS, effect).catch(() => 'gone');
   }
 

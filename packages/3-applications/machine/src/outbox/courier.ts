@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
 import { invariant, malformedFrame, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
-import { FeatureLevel, headKeyOf, toOneByteString } from '@flotilla/protocol/internal';
+import { headKeyOf, toOneByteString } from '@flotilla/protocol/internal';
 import {
   callOf,
   decodeOutboxItem,
@@ -22,7 +22,6 @@ import {
   type MailRouter,
   type Offer,
   OFFER_MESSAGES,
-  OFFER_WITH_DETAILS,
 } from './mail-requests.js';
 import { type Pause, type StoredInstance, type Turn, valueAt } from './outbox-keeper.js';
 import { KEY_BYTES } from './outgoing.js';
@@ -59,7 +58,7 @@ export class Courier {
 
   constructor(parts: CourierParts) {
     this.#parts = parts;
-    this.#offer = parts.router.connect(OFFER_WITH_DETAILS, (offer) => this.#receive(offer), OFFER_MESSAGES);
+    this.#offer = parts.router.connect(OFFER_MESSAGES, (offer) => this.#receive(offer));
     this.#fetch = parts.router.connect(FETCH_MESSAGES, (fetch) => this.#read(fetch));
   }
 
@@ -146,7 +145,6 @@ export class Courier {
     const suffixes = leading(offered, (each) => receiptOf(each) === undefined).map(({ suffix }) => suffix);
     const fetched = suffixes.length === 0 ? [] : await this.#fetch({ to: from, suffixes });
     const { machine, userKey: key } = addressOf(from);
-    const withDetails = node.mayUse(FeatureLevel.outboxDetails);
     const messages = suffixes.map((suffix, at): Message => {
       const bytes = fetched[at];
       if (bytes === undefined) throw notReady('the sender has recorded the message already');
@@ -159,7 +157,7 @@ export class Courier {
         freedBytes: isFull ? KEY_BYTES + bytes.length : 0,
         receipt: (refusal) => ({
           suffix: RECEIPT_PREFIX + item.id,
-          value: encodeReceipt({ from, suffix, refusal }, withDetails),
+          value: encodeReceipt({ from, suffix, refusal }),
         }),
       };
     });

@@ -1,9 +1,8 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
-import { isFlotillaError, shown } from '@flotilla/errors/internal';
+import { shown } from '@flotilla/errors/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
-import { type Backoff, backoffMs, delay, onAbort, withDeadline } from '@flotilla/runtime/internal';
+import { type Backoff, backoffMs, onAbort, withDeadline } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
 import { isDatabase } from '../databases/database.js';
 import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
@@ -15,17 +14,9 @@ import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
-import {
-  needsResult,
-  resultError,
-  type StoredResult,
-  storedResultOf,
-  tooLarge,
-  withoutUnreadResult,
-} from './effect-result.js';
+import { needsResult, resultError, type StoredResult, storedResultOf, withoutUnreadResult } from './effect-result.js';
 import { effectAmong } from './effect-version.js';
 import type { FailurePrinter } from './failure-printer.js';
-import type { OutboxLevel } from './outbox-level.js';
 import { type Methods, OwnInstance, type OwnInstanceParts } from './own-instance.js';
 import type { StoredItem } from './proposed-outbox.js';
 
@@ -35,10 +26,6 @@ const PAUSES: Backoff = { firstMs: 1_000, maxMs: 60_000 };
 const PAUSES_FOR_TENANT: Backoff = { firstMs: 1_000, maxMs: 600_000 };
 /** The longest pause that an error can name (ms). */
 const RETRY_AFTER_MS_MAX = 86_400_000;
-/** The arguments of a `done` for which a leader of release 0.10 can set a timer. */
-const BELOW_LEVEL_11_BYTES_MAX = 500 * 1_024;
-/** How long a larger result waits for a cluster level that no known member holds back. */
-const LEVEL_WAIT = { tries: 20, pauseMs: 250 };
 const NO_RESULT: StoredResult = { isLost: false, result: undefined, bytes: 0, isCopy: false };
 
 export type Effect = (this: EffectContext & { readonly instance: Methods }, ...args: readonly unknown[]) => unknown;
@@ -46,7 +33,6 @@ export type Effect = (this: EffectContext & { readonly instance: Methods }, ...a
 interface CodeParts extends OwnInstanceParts {
   readonly node: ClusterNode;
   readonly machines: MachinesByName;
-  readonly level: OutboxLevel;
   readonly meter: RunMeter;
   readonly tracing: Tracing;
   readonly inOwnContext: InOwnContext;
@@ -89,7 +75,7 @@ export class EffectCode {
     { suffix, item }: StoredItem,
     signal: AbortSignal,
   ): Promise<AttemptEnd> {
-    const { node, runtime, machines, meter, tracing, inOwnContext } = this.#parts;
+    const { runtime, machines, meter, tracing, inOwnContext } = this.#parts;
     const { id, args = [], timeoutMs = 0, version, runner = '' } = item;
     const attempt = attemptOf(item);
     const ended = new AbortController();
@@ -130,11 +116,9 @@ export class EffectCode {
     let stored = NO_RESULT;
     try {
       const returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
-      if (item.done !== undefined) stored = storedResultOf(returned, args, node.mayUse(FeatureLevel.streamedText));
+      if (item.done !== undefined) stored = storedResultOf(returned, args);
       const machine = machines.get(address.machine) as AnyMachine;
       stored = withoutUnreadResult(stored, machine, item);
-      if (!stored.isLost && stored.bytes > BELOW_LEVEL_11_BYTES_MAX && !(await this.#takesLargeResults(signal)))
-        stored = tooLarge(BELOW_LEVEL_11_BYTES_MAX, 'upgrade all members, since cluster level 11 takes more');
       if (stored.isLost && needsResult(machine, item)) throw resultError(stored);
     } catch (thrown) {
       if (signal.aborted || own?.isCutOffBy(thrown) === true) {
@@ -156,16 +140,6 @@ export class EffectCode {
     return this.#returned(address, item, stored, { trace: span.trace, hasWritten: own?.hasWritten === true });
   }
 
-  /** A new cluster that lacks one of its seeds raises its level only on demand. */
-  async #takesLargeResults(signal: AbortSignal): Promise<boolean> {
-    const { level, runtime } = this.#parts;
-    for (let tries = 1; ; tries++) {
-      const refusal = level.demand(FeatureLevel.largeResults);
-      if (!isFlotillaError(refusal, 'NotReady') || tries === LEVEL_WAIT.tries) return refusal === undefined;
-      await delay(runtime, LEVEL_WAIT.pauseMs, signal);
-    }
-  }
-
   #returned(
     address: InstanceAddress,
     item: StoredOutboxItem,
@@ -182,13 +156,13 @@ export class EffectCode {
       reportEvent(node, { name: 'effect.result_changed', ...eventFieldsOf(address, item), reason });
       this.#reported.add(subject);
     }
-    return (hasWritten || resultLost) && node.mayUse(FeatureLevel.callsOfEffects)
+    return hasWritten || resultLost
       ? { kind: 'returnedWithDetails', result, trace, resultLost, hasWritten }
       : { kind: 'returned', result, trace };
   }
 
   #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown, isInTrouble: boolean): AttemptEnd {
-    const error = failureOf(thrown, this.#parts.node.mayUse(FeatureLevel.streamedText));
+    const error = failureOf(thrown);
     const stack = stackOf(thrown);
     const failures = item.failures + 1 - (item.retriedAfter ?? 0);
     const final = fieldOf(thrown, 'retry') === false || (!isInTrouble && failures >= (item.attempts ?? 0));

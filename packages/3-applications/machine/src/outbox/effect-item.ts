@@ -7,7 +7,7 @@ export const NO_RUNNER = '';
 /** How an attempt has ended. `trace` is the context of its span. */
 export type AttemptEnd =
   | { readonly kind: 'returned'; readonly result: unknown; readonly trace: string | undefined }
-  /** The same, from cluster level 8. `hasWritten`: the attempt has called commands of its instance. */
+  /** The same, with details. `hasWritten`: the attempt has called commands of its instance. */
   | {
       readonly kind: 'returnedWithDetails';
       readonly result: unknown;
@@ -15,7 +15,7 @@ export type AttemptEnd =
       readonly resultLost: boolean;
       readonly hasWritten: boolean;
     }
-  /** It has thrown after its instance refused a call. From cluster level 8. */
+  /** It has thrown after its instance refused a call. */
   | { readonly kind: 'cutOff' }
   | {
       readonly kind: 'threw';

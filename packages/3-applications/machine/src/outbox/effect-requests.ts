@@ -1,14 +1,8 @@
-// What members ask each other about effects. Those of release 0.5 know none of these requests.
+// What members ask each other about effects.
 import { blob, type Codec, flag, oneOf, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
-import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
+import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import type { AttemptEnd } from './effect-item.js';
 import { FAILURE_WITH_DETAILS, VALUE } from './receipt-format.js';
-
-/** Whether a member is connected, and answers the requests of release 0.6. */
-export function knowsDetails(peers: Peers, member: number): boolean {
-  return (peers.understoodLevelOf(member) ?? 0) >= FeatureLevel.outboxDetails;
-}
 
 /** An effect, by the key of its instance's head and its suffix, and the process that may run it. */
 export interface EffectOfRunner {

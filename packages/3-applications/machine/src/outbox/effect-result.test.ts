@@ -20,7 +20,7 @@ test.each([
   ['an instance of a class', [new Charge()], [{ id: 7n, at: new Date(5) }]],
   ['a value with toJSON', { price: { toJSON: () => '1.50' } }, { price: '1.50' }],
 ])('%s is copied for done', (_, returned, result) => {
-  expect(storedResultOf(returned, [], true)).toMatchObject({ result, isCopy: true, isLost: false });
+  expect(storedResultOf(returned, [])).toMatchObject({ result, isCopy: true, isLost: false });
 });
 
 test.each([
@@ -32,7 +32,7 @@ test.each([
   ['a large value', 'x'.repeat(1_050_000), [], 'LimitExceeded'],
   ['a value that is too large beside the arguments', 'x'.repeat(1_000_000), ['y'.repeat(50_000)], 'LimitExceeded'],
 ])('%s cannot reach done', (_, returned, args, code) => {
-  expect(storedResultOf(returned, args, true)).toMatchObject({ isLost: true, code });
+  expect(storedResultOf(returned, args)).toMatchObject({ isLost: true, code });
 });
 
 const machine = defineMachine({
@@ -73,5 +73,5 @@ test.each([
   ['checks', 200_000, false],
 ])('with done %s, leaving out a result of %i bytes is %s', (done, length, isLost) => {
   const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done };
-  expect(withoutUnreadResult(storedResultOf('x'.repeat(length), [], true), machine, item).isLost).toBe(isLost);
+  expect(withoutUnreadResult(storedResultOf('x'.repeat(length), []), machine, item).isLost).toBe(isLost);
 });

@@ -6,7 +6,6 @@ import {
   encodeValue,
   kindOf,
   type StoredOutboxItem,
-  withoutHalfPairs,
 } from '@flotilla/machine-format/internal';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
@@ -38,13 +37,13 @@ export type StoredResult = KeptResult | LostResult;
  *
  * @param args Those of the effect, which `done` gets after the result
  */
-export function storedResultOf(returned: unknown, args: readonly unknown[], takesAnyText: boolean): StoredResult {
+export function storedResultOf(returned: unknown, args: readonly unknown[]): StoredResult {
   try {
-    return takesAnyText ? storable(returned, args, false) : withoutHalfPairs(() => storable(returned, args, false));
+    return storable(returned, args, false);
   } catch (refusal) {
     if (isFlotillaError(refusal, 'LimitExceeded')) return lostResultOf(refusal);
     try {
-      const copy = plainCopyOf(returned, takesAnyText);
+      const copy = plainCopyOf(returned);
       if (copy === undefined) throw new TypeError('it has no data');
       return storable(copy, args, true);
     } catch (error) {
@@ -60,7 +59,7 @@ function lostResultOf(error: unknown): LostResult {
 }
 
 /** @param advice What the user can do about it */
-export function tooLarge(bytesMax: number, advice: string): LostResult {
+function tooLarge(bytesMax: number, advice: string): LostResult {
   const reason = `takes more than ${bytesMax} bytes together with the effect's arguments; ${advice}`;
   return { isLost: true, code: 'LimitExceeded', reason };
 }
@@ -106,14 +105,13 @@ function storable(result: unknown, args: readonly unknown[], isCopy: boolean): S
 }
 
 /** An instance of a class becomes what its `toJSON` returns, or its own fields. Functions and cycles are left out. */
-function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
+function plainCopyOf(root: unknown): unknown {
   const ancestors = new Set<unknown>();
   let parts = 0;
 
   function copy(value: unknown): unknown {
     // Each part takes at least a byte.
     checkSizeSoFar('the result', ++parts, ARGUMENT_BYTES_MAX);
-    if (typeof value === 'string') return takesAnyText ? value : value.toWellFormed();
     if (typeof value === 'function' || typeof value === 'symbol' || ancestors.has(value)) return undefined;
     if (typeof value !== 'object' || value === null) return value;
     ancestors.add(value);
@@ -128,7 +126,7 @@ function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
     if (Array.isArray(value)) return Array.from(value, copy);
     if (value instanceof Set) return new Set(Array.from(value, copy));
     if (value instanceof Map) return new Map(Array.from(value, ([key, each]) => [copy(key), copy(each)]));
-    if (isError(value)) return failureOf(value, takesAnyText);
+    if (isError(value)) return failureOf(value);
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);

@@ -2,7 +2,7 @@ import { sum } from '@flotilla/bytes/internal';
 import type { Peers } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
 import { onAbort, type Runtime } from '@flotilla/runtime';
-import { EFFECT_SLOTS, knowsDetails, type SlotUse } from './effect-requests.js';
+import { EFFECT_SLOTS, type SlotUse } from './effect-requests.js';
 
 /** A member that waits asks again after this time, in case another has died with its slots (ms). */
 const POLL_MS = 500;
@@ -109,7 +109,7 @@ export class EffectSlots {
       return other.running + (isAhead ? 1 : 0);
     };
     // A page that is a member runs no effects.
-    const members = peers.all().filter(({ id, voter }) => voter && knowsDetails(peers, id));
+    const members = peers.all().filter(({ id, voter }) => voter && peers.isReachable(id));
     const counts = await Promise.all(members.map(({ id }) => takenBy(id).catch(() => 0)));
     return sum(counts);
   }

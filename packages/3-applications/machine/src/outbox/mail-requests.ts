@@ -8,9 +8,8 @@ import type { Failure } from '@flotilla/machine-format/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { addressOf } from '../instance/instance-address.js';
-import { knowsDetails } from './effect-requests.js';
 import type { StoredInstance } from './outbox-keeper.js';
-import { FAILURE, FAILURE_WITH_DETAILS } from './receipt-format.js';
+import { FAILURE_WITH_DETAILS } from './receipt-format.js';
 
 /** A request for the instance whose head has this key. */
 interface Addressed {
@@ -21,7 +20,7 @@ interface Addressed {
 export interface Offer extends Addressed {
   readonly from: Uint8Array;
   readonly messages: readonly { readonly id: string; readonly suffix: string }[];
-  /** Whether the sender's quota is full, so that only deliveries make room. Release 0.5 does not say. */
+  /** Whether the sender's quota is full, so that only deliveries make room.  */
   readonly isFull?: boolean | undefined;
 }
 
@@ -38,24 +37,16 @@ export interface Fetch extends Addressed {
 }
 
 const TEXT = utf8();
-const OFFER = {
-  to: blob(),
-  from: blob(),
-  messages: list(struct<Offer['messages'][number]>({ id: TEXT, suffix: TEXT })),
-};
 
-/** For a member of release 0.5. */
 export const OFFER_MESSAGES: RequestKind<Offer, Delivery> = {
   id: RequestId.OfferMessages,
   name: 'offer messages to an instance',
-  question: struct<Omit<Offer, 'isFull'>>(OFFER),
-  answer: struct<Delivery>({ refusals: list(FAILURE), wait: optional(TEXT) }),
-};
-
-export const OFFER_WITH_DETAILS: RequestKind<Offer, Delivery> = {
-  id: RequestId.OfferMessagesWithDetails,
-  name: OFFER_MESSAGES.name,
-  question: struct<Offer>({ ...OFFER, isFull: optional(flag) }),
+  question: struct<Offer>({
+    to: blob(),
+    from: blob(),
+    messages: list(struct<Offer['messages'][number]>({ id: TEXT, suffix: TEXT })),
+    isFull: optional(flag),
+  }),
   answer: struct<Delivery>({ refusals: list(optional(FAILURE_WITH_DETAILS)), wait: optional(TEXT) }),
 };
 
@@ -87,27 +78,19 @@ export class MailRouter {
     this.#parts = parts;
   }
 
-  /**
-   * Answers the requests of one kind, and returns the function that makes one attempt to send such a request.
-   *
-   * @param earlierKind The form for members of release 0.5
-   */
+  /** Answers the requests of one kind, and returns the function that makes one attempt to send such a request. */
   connect<Question extends Addressed, Answer>(
     kind: RequestKind<Question, Answer>,
     answer: Handler<Question, Answer>,
-    earlierKind: RequestKind<Question, Answer> = kind,
   ): Handler<Question, Answer> {
     const { node, peers } = this.#parts;
-    for (const each of [kind, earlierKind]) peers.handle(each, answer);
+    peers.handle(kind, answer);
     return async (question) => {
       const group = this.groupOf(question.to);
       const ask = (member: number): Promise<Answer> =>
         member === node.nodeId
           ? answer(question)
-          : peers.call(member, knowsDetails(peers, member) ? kind : earlierKind, question, {
-              group,
-              timeoutMs: TIMEOUT_MS,
-            });
+          : peers.call(member, kind, question, { group, timeoutMs: TIMEOUT_MS });
       const voters = node.routing().groups.get(group)?.voters ?? [];
       return await throughVoters(this.#parts, { group, leader: node.leaderHint(group)?.node, voters }, ask);
     };

@@ -67,8 +67,6 @@ interface KeeperParts {
   readonly runtime: Runtime;
   readonly walks: KeyWalks;
   readonly leadership: Leadership;
-  /** Whether entries may change mailboxes. It is asked only if there is work. */
-  readonly mayRun: () => boolean;
   readonly mayStartEffects: () => boolean;
   /** See `OutboxIndex`. */
   readonly onHold: (owner: string) => void;
@@ -167,7 +165,7 @@ export class OutboxKeeper {
       else if (taken?.alarm !== undefined) this.#release(queue, taken);
     }
     index.changed.clear();
-    if (!this.#parts.mayRun() || !this.#isCurrent(index)) return;
+    if (!this.#isCurrent(index)) return;
     for (const pool of index.pools) {
       while (pool.kind !== 'effect' || this.#parts.mayStartEffects()) {
         const queue = pool.ready.take();

@@ -21,7 +21,6 @@ import { FailureExpiry } from './failure-expiry.js';
 import { FailurePrinter } from './failure-printer.js';
 import { MailRouter } from './mail-requests.js';
 import { OutboxKeeper } from './outbox-keeper.js';
-import type { OutboxLevel } from './outbox-level.js';
 import { OutboxMonitor, printFailure } from './outbox-monitor.js';
 import type { OwnInstanceParts } from './own-instance.js';
 import { Recorder } from './recorder.js';
@@ -55,7 +54,6 @@ interface OutboxParts {
   readonly tracing: Tracing;
   readonly meter: RunMeter;
   readonly leadership: Leadership;
-  readonly level: OutboxLevel;
   /** @throws {FlotillaError} NotReady while the group may not log changes */
   readonly proposerFor: (group: number) => Proposer;
 }
@@ -92,7 +90,6 @@ export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
   const courier = new Courier({ ...parts, router, recorder });
   const keeper = new OutboxKeeper({
     ...parts,
-    mayRun: () => parts.level.demand() === undefined,
     mayStartEffects: () => attempts.mayStart,
     onHold: (owner) => attempts.yieldToImport(owner),
     work: {

@@ -2,19 +2,16 @@ import type { BasicCalls, InstanceOptions, OpenTelemetry } from '@flotilla/clien
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
 import { aborted, type ErrorCode, isFlotillaError, overloaded } from '@flotilla/errors/internal';
 import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
-import { ANY_VERSION, type AttemptName, type Call, encodeBatch, FeatureLevel } from '@flotilla/protocol/internal';
-import { delay, type Runtime, turn } from '@flotilla/runtime';
+import { ANY_VERSION, type AttemptName, type Call, encodeBatch } from '@flotilla/protocol/internal';
+import { type Runtime, turn } from '@flotilla/runtime';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { failureOf } from '../instance/failure.js';
-import type { OutboxLevel } from './outbox-level.js';
 import { whenUnhandled } from './unhandled-refusals.js';
 import { watched } from './watched-promise.js';
 
 /** The calls of one attempt that may wait for their outcome. */
 const PENDING_CALLS_MAX = 10_000;
 const PENDING_BYTES_MAX = 16 * 1_048_576;
-/** How often a call looks whether the cluster has reached its level (ms). */
-const LEVEL_POLL_MS = 100;
 const TROUBLES: ReadonlySet<ErrorCode | undefined> = new Set([
   'QuotaExceeded',
   'InvalidConfig',
@@ -27,7 +24,6 @@ export type Methods = Readonly<Record<string, (...args: unknown[]) => Promise<un
 
 export interface OwnInstanceParts {
   readonly runtime: Runtime;
-  readonly level: OutboxLevel;
   /** The member's client of its own cluster. */
   readonly client: (options: InstanceOptions) => BasicCalls | Promise<BasicCalls>;
   readonly openTelemetry: OpenTelemetry | undefined;
@@ -85,7 +81,6 @@ export class OwnInstance {
     // Its own refusals would come too late to stop the next call.
     const limits = { pendingRequestsMax: Infinity, pendingBytesMax: Infinity };
     this.#order = new CallOrder(runtime, { requestTimeoutMs: caller.timeoutMs, openTelemetry, limits });
-    this.#order.mayBatch = true;
     this.#run = this.#newRun(1);
     const methodsOf = (functions: object, kind: Kind): [string, Methods[string]][] =>
       Object.keys(functions).map((name) => [name, (...args) => this.#call(kind, name, args)]);
@@ -196,7 +191,7 @@ export class OwnInstance {
   async #send(kind: Kind, ...[headKey, calls, options]: Parameters<Send>): ReturnType<Send> {
     try {
       const { sender } = callerPartsOf(await this.#parts.client(options));
-      await this.#untilSendable();
+      this.#ended.signal.throwIfAborted();
       const body = encodeBatch({ version: ANY_VERSION, attempt: this.#caller.name, calls });
       this.hasWritten ||= kind === 'call';
       const reply = await sendCalls(sender, { kind, headKey, name: calls[0]?.name ?? '', body, near: 0 }, options);
@@ -210,16 +205,6 @@ export class OwnInstance {
       this.#fail(error);
       throw error;
     }
-  }
-
-  async #untilSendable(): Promise<void> {
-    const { runtime, level } = this.#parts;
-    const { signal } = this.#ended;
-    for (let early; (early = level.demand(FeatureLevel.callsOfEffects)) !== undefined && !signal.aborted;) {
-      if (early.code !== 'NotReady') throw early;
-      await delay(runtime, LEVEL_POLL_MS, signal);
-    }
-    signal.throwIfAborted();
   }
 
   /** An effect that never had its instance, such as a last mail, does not need it. */

@@ -7,8 +7,8 @@ import { failureOf } from '../instance/failure.js';
 /** A value that is known to be storable. */
 export const VALUE: Codec<unknown> = embedded(encodeChecked, decodeValue);
 
-/** As release 0.5 knows a failure. */
-export const FAILURE: Codec<Failure | undefined> = optional(
+/** As release 0.5 stored a failure in a receipt. */
+const FAILURE: Codec<Failure | undefined> = optional(
   struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }),
 );
 
@@ -28,12 +28,11 @@ export interface Receipt {
 const RECEIPT = struct<Receipt>({ from: blob(), suffix: utf8(), refusal: FAILURE });
 const NOT_A_RECEIPT = malformed('a receipt');
 
-/** @param withDetails Whether the code and the causes of a refusal follow. From cluster level 6 */
-export function encodeReceipt(receipt: Receipt, withDetails: boolean = false): Uint8Array {
+export function encodeReceipt(receipt: Receipt): Uint8Array {
   return encodeWith((writer) => {
     const { refusal } = receipt;
-    RECEIPT.write(writer, withDetails ? { ...receipt, refusal: undefined } : receipt);
-    if (withDetails && refusal !== undefined) FAILURE_WITH_DETAILS.write(writer, refusal);
+    RECEIPT.write(writer, { ...receipt, refusal: undefined });
+    if (refusal !== undefined) FAILURE_WITH_DETAILS.write(writer, refusal);
   }, undefined);
 }
 

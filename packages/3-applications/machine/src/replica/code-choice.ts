@@ -88,7 +88,7 @@ function isRelated(ownCode: Code, otherCode: Code): boolean {
   return shared < 0 || ownCode[shared]?.some((name) => otherCode[shared]?.includes(name)) === true;
 }
 
-export function missingCommand(node: number, name: string): FlotillaError<'InvalidArgument'> {
+function missingCommand(node: number, name: string): FlotillaError<'InvalidArgument'> {
   const reason = `member ${node} has no command ${shown(name)}; start all members with code that has it`;
   return invalidArgument('name', reason, { message: `${reason}. Nothing was changed` });
 }

@@ -6,14 +6,6 @@ import type { Code } from './code-choice.js';
 /** Empty for a member that does not run the machine. */
 const CODE = list(list(utf8()));
 
-/** Only the default machine, as members of cluster level 3 know it. */
-export const DEFAULT_MACHINE_CODE: RequestKind<Code, Code> = {
-  id: RequestId.MachineCode,
-  name: 'exchange the commands of machines',
-  question: CODE,
-  answer: CODE,
-};
-
 export interface MachineFacts {
   readonly name: string;
   readonly code: Code;

@@ -1,8 +1,7 @@
 import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
-import { isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { isFlotillaError } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { CallRequest, MachinesReport, QueryRequest, RewriteBudget } from '@flotilla/kv/internal/endpoint';
-import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/internal';
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -24,14 +23,13 @@ import {
   machineOfStored,
   storedKeyOf,
 } from '../instance/instance-address.js';
-import type { ReceivedBatch } from '../instance/received-batch.js';
+import type { Batch, Call, CallOperation } from '@flotilla/protocol/internal';
 import { applyEntry } from '../instance/stored-instance.js';
 import { randomFirstId } from '../leader/entry-proposals.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer, type ProposerParts } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
 import { type Outbox, outboxOf, type OutboxOptions } from '../outbox/outbox.js';
-import { OutboxLevel } from '../outbox/outbox-level.js';
 import { FailedTimerLog } from '../timers/failed-timer-log.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
 import { TimerKeeper } from '../timers/timer-keeper.js';
@@ -48,7 +46,6 @@ import { dropOverwritten } from './overwritten-parts.js';
 import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
 import { headsOnly } from './stored-keys.js';
-import { TextAppends } from './text-appends.js';
 import { Tracing } from './tracing.js';
 
 /** The time between two calls of `MachineHandler.tick` (ms). */
@@ -61,8 +58,6 @@ export interface TimerOptions extends OutboxOptions {
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
-  /** False where a caller with the code of release 0.7 may read the states, as another tab does (default true). */
-  readonly appendsText?: boolean;
   /** Starts each piece of the user's code (default: it just calls). */
   readonly inOwnContext?: InOwnContext | undefined;
 }
@@ -78,18 +73,16 @@ export interface MemberNode {
   readonly tenants: () => TenantRoute | undefined;
 }
 
-/** How the handler of cluster level 3 takes part. */
-export interface EarlierLevel {
+/** How the instances that are still stored as at cluster level 3 take part. */
+export interface LegacyInstances {
   readonly stateOf: LegacyStateOf;
   /** A store that is new to this node has an instance with this head. */
   surveyed(group: number, key: string, head: Head): void;
-  /** Another member has started. */
-  memberStarted(): void;
   /** @throws {FlotillaError} NotReady while the group may not log changes */
   checkMayLog(group: number): void;
 }
 
-/** Runs machines on one member, from cluster level 4: the leader runs commands, and the log holds their changes. */
+/** Runs machines on one member: the leader runs commands, and the log holds their changes. */
 export class MachineHandler {
   readonly members: MemberCode;
   readonly machines: MachineTable;
@@ -98,9 +91,8 @@ export class MachineHandler {
   readonly timers: TimerKeeper;
   readonly followed: FollowedQueries;
   readonly outbox: Outbox;
-  readonly level: OutboxLevel;
   readonly #member: MemberNode;
-  readonly #earlier: EarlierLevel;
+  readonly #legacy: LegacyInstances;
   readonly #runsTimers: boolean;
   readonly #jobs: JobQueues;
   readonly #walks: KeyWalks;
@@ -113,11 +105,11 @@ export class MachineHandler {
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
   readonly #surveyed = new WeakSet<KvStore>();
 
-  constructor(member: MemberNode, earlier: EarlierLevel, options: TimerOptions) {
+  constructor(member: MemberNode, legacy: LegacyInstances, options: TimerOptions) {
     const { node, peers, runtime, machines } = (this.#member = member);
     const { printsFailures = true, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const { onTimerFailed = printsFailures ? printTimerFailure : () => undefined } = options;
-    const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
+    const members = (this.members = new MemberCode(machines, peers));
     const leadership = new Leadership(
       node,
       runtime,
@@ -131,19 +123,17 @@ export class MachineHandler {
       leadership,
       inOwnContext,
       machines: (this.machines = new MachineTable(machines, members, leadership, member.tenants)),
-      committed: new CommittedStates(earlier.stateOf),
+      committed: new CommittedStates(legacy.stateOf),
       jobs,
       walks: (this.#walks = new KeyWalks(jobs)),
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
       tracing: new Tracing(options.openTelemetry),
-      level: (this.level = new OutboxLevel(node, peers)),
-      appends: new TextAppends(node, runtime, options.appendsText ?? true),
       lists: new EntryLists(member),
       indexFailures: new IndexFailurePrinter(),
     };
     const parts = { ...shared, indexVersions: new IndexVersions(shared) };
-    this.#earlier = earlier;
+    this.#legacy = legacy;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
     const proposing: ProposerParts = {
@@ -186,13 +176,13 @@ export class MachineHandler {
   }
 
   tick(): void {
-    const { node, groups } = this.#member;
+    const { groups } = this.#member;
     for (const group of groups.groups()) this.#survey(group);
     this.machines.survey(groups);
     this.members.refresh();
     this.followed.polls.tick();
     this.#indexes.compare();
-    if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) {
+    if (this.#runsTimers) {
       this.timers.check();
       this.outbox.keeper.check();
       this.outbox.attempts.review();
@@ -216,11 +206,11 @@ export class MachineHandler {
     this.#monitor.stop();
   }
 
-  call(request: CallRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+  call(request: CallRequest, address: InstanceAddress, batch: Batch): void {
     this.#proposerFor(request.group).propose(request, address, batch);
   }
 
-  query(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+  query(request: QueryRequest, address: InstanceAddress, batch: Batch): void {
     const { name } = batch.calls[0] as Call;
     const answerWith = (answer: Promise<object>): void =>
       void answer.then(returned, finalOutcome).then(request.answer, request.fail);
@@ -254,10 +244,6 @@ export class MachineHandler {
     return store && (await dropOverwritten({ jobs: this.#jobs, runtime, group, store, proposer, budget, signal }));
   }
 
-  awaitsLevel(): boolean {
-    return this.#indexes.awaitsLevel();
-  }
-
   report(): MachinesReport {
     const counts = this.#monitor.ledCounts();
     const pools = this.outbox.keeper.ledPools().filter(({ kind }) => kind === 'effect' || kind === 'message');
@@ -271,8 +257,7 @@ export class MachineHandler {
   }
 
   #proposerFor(group: number): Proposer {
-    if (!this.#member.node.mayUse(FeatureLevel.machineChanges)) throw needsLevel(FeatureLevel.machineChanges);
-    this.#earlier.checkMayLog(group);
+    this.#legacy.checkMayLog(group);
     return this.proposer;
   }
 
@@ -283,7 +268,7 @@ export class MachineHandler {
     this.#surveyed.add(store);
     const visit = headsOnly((head, key) => {
       if (head.version > 1) this.members.noteStored(addressOfStored(key).machine, head.version);
-      this.#earlier.surveyed(group, key, head);
+      this.#legacy.surveyed(group, key, head);
     });
     this.#walks.add(store, { visit, failed: () => this.#surveyed.delete(store) });
   }
@@ -317,9 +302,4 @@ export function applyChange(store: KvStore, { key, body }: CallOperation, member
 function finalOutcome(error: unknown): Uint8Array {
   if (isFlotillaError(error, 'IncompatibleVersion')) return failureOutcome(error);
   throw error;
-}
-
-export function needsLevel(level: number): Error {
-  const reason = `state machines need cluster level ${level}`;
-  return notReady(reason, { message: `${reason}, which a cluster reaches once all its members run this release` });
 }

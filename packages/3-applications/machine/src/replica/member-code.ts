@@ -1,11 +1,10 @@
 import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { MachinesByName } from '../named-machines.js';
 import { type Code, CodeChoice } from './code-choice.js';
-import { ALL_MACHINES, DEFAULT_MACHINE_CODE, type MachineFacts } from './code-exchange.js';
+import { ALL_MACHINES, type MachineFacts } from './code-exchange.js';
 
 /** A member that does not know the request after this many tries runs no machine. Before, it may be starting. */
 const REFUSALS_MAX = 8;
@@ -24,7 +23,6 @@ interface Heard {
 export class MemberCode {
   readonly #own: ReadonlyMap<string, Code>;
   readonly #peers: Peers;
-  readonly #started: () => void;
   readonly #others = new Map<number, Heard>();
   readonly #asking = new Set<number>();
   readonly #refusals = new Map<number, number>();
@@ -37,15 +35,9 @@ export class MemberCode {
   /** Rises when another member has started. */
   starts = 0;
 
-  /** @param started Called when another member has started */
-  constructor(machines: MachinesByName, peers: Peers, started: () => void) {
+  constructor(machines: MachinesByName, peers: Peers) {
     this.#own = new Map([...machines].map(([name, machine]) => [name, codeOf(machine)]));
     this.#peers = peers;
-    this.#started = started;
-    peers.handle(DEFAULT_MACHINE_CODE, async (code, { node, hello }) => {
-      this.#record(node, hello.hostEpoch, defaultMachineWith(code));
-      return this.#own.get(DEFAULT_MACHINE) ?? [];
-    });
     peers.handle(ALL_MACHINES, async (facts, { node, hello }) => {
       this.#record(node, hello.hostEpoch, facts);
       return this.#ownFacts();
@@ -80,14 +72,7 @@ export class MemberCode {
   /** Whether a member has not confirmed the stored version of a machine that both run. */
   #owesVersion(node: number): boolean {
     const machines = [...(this.#others.get(node)?.machines.values() ?? [])];
-    return (
-      this.#hasLevel4(node) &&
-      machines.some(({ name, storedVersion }) => this.#own.has(name) && storedVersion < this.#storedVersion(name))
-    );
-  }
-
-  #hasLevel4(node: number): boolean {
-    return (this.#peers.understoodLevelOf(node) ?? 0) >= FeatureLevel.machineChanges;
+    return machines.some(({ name, storedVersion }) => this.#own.has(name) && storedVersion < this.#storedVersion(name));
   }
 
   #isKnown(node: number): boolean {
@@ -99,10 +84,7 @@ export class MemberCode {
     this.#asking.add(node);
     const hostEpoch = this.#peers.hostEpochOf(node);
     try {
-      const facts = this.#hasLevel4(node)
-        ? await this.#peers.call(node, ALL_MACHINES, this.#ownFacts())
-        : defaultMachineWith(await this.#peers.call(node, DEFAULT_MACHINE_CODE, this.#own.get(DEFAULT_MACHINE) ?? []));
-      this.#record(node, hostEpoch, facts);
+      this.#record(node, hostEpoch, await this.#peers.call(node, ALL_MACHINES, this.#ownFacts()));
     } catch (error) {
       if (!isFlotillaError(error, 'MalformedFrame') || this.#isKnown(node)) return;
       const refusals = (this.#refusals.get(node) ?? 0) + 1;
@@ -119,7 +101,6 @@ export class MemberCode {
     this.#refusals.delete(node);
     this.#choices.clear();
     this.starts++;
-    this.#started();
   }
 
   /** @throws {FlotillaError} NotReady until the live members have answered */
@@ -130,11 +111,6 @@ export class MemberCode {
   haveAllAnswered(): boolean {
     for (const node of this.#members) if (!this.#isKnown(node) && this.isAlive(node)) return false;
     return true;
-  }
-
-  /** The connected members that run the default machine. */
-  withDefaultMachine(): readonly number[] {
-    return this.#peers.connected().filter((node) => this.#others.get(node)?.machines.has(DEFAULT_MACHINE));
   }
 
   /** The members that run a machine, this one included. Throws as `choice` does. */
@@ -213,8 +189,4 @@ export class MemberCode {
 function codeOf(machine: AnyMachine): Code {
   const kept = versionsOf(machine).map(({ commands }) => Object.keys(commands));
   return [...Array.from({ length: machine.version - kept.length }, () => []), ...kept];
-}
-
-function defaultMachineWith(code: Code): MachineFacts[] {
-  return code.length === 0 ? [] : [{ name: DEFAULT_MACHINE, code, storedVersion: 1 }];
 }

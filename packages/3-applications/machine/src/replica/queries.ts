@@ -5,6 +5,23 @@ import type { KvGroups, KvStore } from '@flotilla/kv';
 import { hasEntryWithin } from '@flotilla/kv/internal';
 import { growthRefusal, type QueryRequest } from '@flotilla/kv/internal/endpoint';
 import {
+  encodeReply,
+  failureOutcome,
+  type Head,
+  type InstanceState,
+  isReturned,
+  keyWithSuffix,
+  returned,
+  type Steps,
+} from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
+import { argumentsOf } from '../instance/arguments.js';
+import type { InstanceAddress } from '../instance/instance-address.js';
+import { timeAfter } from '../instance/instance-time.js';
+import type { MachineCode } from '../instance/machine-code.js';
+import { headIn } from '../instance/stored-instance.js';
+import type { Leadership } from '../leader/leadership.js';
+import {
   ANY_VERSION,
   type Batch,
   type Call,
@@ -14,25 +31,6 @@ import {
   STATE_CALL,
   toOneByteString,
 } from '@flotilla/protocol/internal';
-import {
-  encodeReply,
-  failureOutcome,
-  type Head,
-  type InstanceState,
-  isReturned,
-  keyWithSuffix,
-  returned,
-  type Steps,
-  throwIfRefused,
-} from '@flotilla/machine-format/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { argumentsOf } from '../instance/arguments.js';
-import type { InstanceAddress } from '../instance/instance-address.js';
-import { timeAfter } from '../instance/instance-time.js';
-import type { MachineCode } from '../instance/machine-code.js';
-import { headIn } from '../instance/stored-instance.js';
-import type { Leadership } from '../leader/leadership.js';
-import type { ReceivedBatch } from '../instance/received-batch.js';
 import { checkAttempt } from '../outbox/attempt-fence.js';
 import type { CheckedClock } from './checked-clock.js';
 import type { CodeChoice } from './code-choice.js';
@@ -42,7 +40,6 @@ import type { JobQueues } from './job-queues.js';
 import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
 import type { RunMeter } from './run-meter.js';
-import type { TextAppends } from './text-appends.js';
 
 /** The reply about an instance that its listing no longer finds. */
 const NOT_FOUND = /* @__PURE__ */ encodeReply({ kind: 'outcomes', outcomes: [] });
@@ -57,7 +54,6 @@ export interface QueryParts {
   readonly members: MemberCode;
   readonly committed: CommittedStates;
   readonly jobs: JobQueues;
-  readonly appends: TextAppends;
   /** Stores an instance in the shape of a version. */
   readonly migrate: (group: number, store: KvStore, address: InstanceAddress, version: number) => Promise<unknown>;
 }
@@ -70,7 +66,7 @@ export class Queries {
     this.#parts = parts;
   }
 
-  answer(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+  answer(request: QueryRequest, address: InstanceAddress, batch: Batch): void {
     this.enqueue(address, this.#answer(request, address, batch), request.fail);
   }
 
@@ -79,36 +75,35 @@ export class Queries {
     this.#parts.jobs.add(`queries${stored}`, steps, fail);
   }
 
-  *#answer(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
+  *#answer(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps {
     request.answer(yield* this.replyTo(request, address, batch));
   }
 
   /** Only for steps that were enqueued. The batch's `caller` is read only if the reply depends on it. */
-  replyTo(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps<Uint8Array> {
+  replyTo(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps<Uint8Array> {
     // A local query needs no majority, so no query waits for the check.
     void this.#parts.clock.check(request.group);
     if (batch.question === 'found' || batch.within !== undefined) return this.#forListing(request, address, batch);
     if (batch.question !== 'kind') requireWholeState(request.store(), address.stored);
-    const isClient = batch.version === ANY_VERSION && batch.wantsBareOutcome !== true;
-    return isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
+    return batch.version === ANY_VERSION
+      ? this.#forClient(request, address, batch)
+      : this.#forMember(request, address, batch);
   }
 
   /** A member is answered in its own version, unless the instance has a later one. */
-  *#forMember(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps<Uint8Array> {
+  *#forMember(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps<Uint8Array> {
     const { machines, members } = this.#parts;
     const store = request.store();
     const hasQuery =
       machines.find(store, address)?.has('queries', batch.version, (batch.calls[0] as Call).name) === true &&
       members.isFit(address.machine);
     // The caller has the code, and runs the query itself.
-    if (!hasQuery && batch.wantsBareOutcome !== true)
-      return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
+    if (!hasQuery) return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
     const code = machines.require(request.group, store, address);
-    const outcome = yield* this.#withState(request, address, (state) => {
+    return yield* this.#withState(request, address, (state) => {
       const version = Math.max(state.current.version, Math.min(batch.version, code.version));
       return this.#run(code, address, state, version, { calls: batch.calls });
     });
-    return batch.wantsBareOutcome === true ? throwIfRefused(outcome) : outcome;
   }
 
   /**
@@ -150,12 +145,9 @@ export class Queries {
     } catch (error) {
       return failureOutcome(error);
     }
-    const cannotAppend = question === 'state' && head.hasAppends === true && argumentsOf(call, undefined)[2] !== true;
-    if (cannotAppend) this.#parts.appends.pause(address);
     // What is stored can be shown even if no member has the code any more.
     if (
       question === 'state' &&
-      !cannotAppend &&
       head.id !== 0 &&
       head.legacy === undefined &&
       members.runnersOf(address.machine).length === 0
@@ -172,7 +164,7 @@ export class Queries {
         this.#run(code, address, state, version, batch, argumentsVersion),
       );
     }
-    if (cannotAppend || needsConversion(head, version, call)) {
+    if (needsConversion(head, version, call)) {
       const outcome = yield* this.#withState(request, address, (state) =>
         state.head.id === head.id ? convertedState(code, state, version, batch.caller) : 'changed',
       );

@@ -65,7 +65,8 @@ export class Tracing {
       trace: traceIn(api, context),
       run: <T>(code: () => T) => api.context.with(context, code) as T,
       fail(thrown) {
-        const { name: type, message } = failureOf(thrown, false);
+        const failure = failureOf(thrown);
+        const [type, message] = [failure.name.toWellFormed(), failure.message.toWellFormed()];
         span.recordException({ name: type, message, stack: stackOf(thrown) });
         span.setStatus({ code: api.SpanStatusCode.ERROR, message });
       },

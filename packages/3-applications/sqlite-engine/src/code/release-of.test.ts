@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { legacyIdOf } from './legacy-release-id.js';
+import { legacyIdOf } from '../migrations/legacy-release-id.js';
 import { type CodeOrigin, releaseOf } from './release-of.js';
 
 const releaseWith = (text: string, origin: CodeOrigin, schema = 1) => {

@@ -3,7 +3,7 @@ import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
 import { type MigrationList, type Release, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 import { parametersOf, syntaxOf } from './function-text.js';
-import { legacyIdOf } from './legacy-release-id.js';
+import { legacyIdOf } from '../migrations/legacy-release-id.js';
 import type { OwnFiles } from './own-files.js';
 import { sourceTokensOf } from './source-tokens.js';
 

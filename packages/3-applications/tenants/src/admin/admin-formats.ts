@@ -9,11 +9,11 @@ export type AdminWrite =
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number; readonly bytes: Uint8Array }
   /** Its outcome is false if the leader lacks the upload. */
   | { readonly kind: 'replace'; readonly id: string; readonly size: number; readonly baseline: number }
-  /** From release 0.9. Its outcome is false if the tenant is missing. */
+  /**  Its outcome is false if the tenant is missing. */
   | { readonly kind: 'vacuum' }
   /**
-   * From release 0.10. Like `replace`, with a second upload that has the timers. Its outcome is a `RestoreOutcome`,
-   * false if the leader lacks an upload, and `BELOW_LEVEL`.
+   * Like `replace`, with a second upload that has the timers. Its outcome is a `RestoreOutcome`, or false if the leader
+   * lacks an upload.
    */
   | {
       readonly kind: 'restore';
@@ -22,11 +22,8 @@ export type AdminWrite =
       readonly workId: string;
       readonly workSize: number;
     }
-  /** From release 0.11. It changes nothing. Its outcome is the `GivenMigrations` of a file that replaces the tenant. */
+  /**  It changes nothing. Its outcome is the `GivenMigrations` of a file that replaces the tenant. */
   | { readonly kind: 'migrations' };
-
-/** The outcome of a restore while the cluster is below level 10. */
-export const BELOW_LEVEL = 'below level';
 
 const id = utf8(32);
 

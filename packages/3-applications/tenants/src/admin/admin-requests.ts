@@ -1,12 +1,11 @@
 // What a program or the command asks of the leader of a tenant.
 import { decode, encode, toHex } from '@flotilla/bytes/internal';
 import type { InstanceOptions } from '@flotilla/client';
-import { type CallerParts, sendCalls, wasUnreadable } from '@flotilla/client/internal/machine';
+import { type CallerParts, sendCalls } from '@flotilla/client/internal/machine';
 import { malformed, notReady } from '@flotilla/errors/internal';
 import type { RestoreOutcome } from '@flotilla/machine/internal';
 import { settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
-import { delay } from '@flotilla/runtime';
 import {
   ADDRESSED_QUESTION,
   type AddressedQuestion,
@@ -18,14 +17,13 @@ import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
 import { CopyRoute } from './copy-route.js';
 import { stepsOfCopy } from './copy-steps.js';
-import { BELOW_LEVEL, ADMIN_WRITE, type AdminWrite } from './admin-formats.js';
+import { ADMIN_WRITE, type AdminWrite } from './admin-formats.js';
 
 const UPLOAD_BYTES = 512 * 1_024;
 /** Each change of the leader makes an upload begin anew. */
 const UPLOADS_MAX = 10;
 /** Without a timeout of its own, the last step gets a minute, and this much for each MiB (ms). */
 const REPLACE_MS = { least: 60_000, perMebibyte: 1_000 };
-const LEVEL_WAIT = { questions: 20, pauseMs: 250 };
 
 /** A file that does not change while it is sent. */
 export interface SourceFile {
@@ -79,23 +77,7 @@ export async function restoreTenant(
     workSize: work.length,
   });
   const outcome = await sendWithFiles(parts, key, [file, { size: work.length, read }], writeFor, options);
-  if (outcome === BELOW_LEVEL) throw notReady('the leader is still below cluster level 10; nothing was changed');
   return outcome as RestoreOutcome;
-}
-
-/** False while a member runs release 0.9, or holds the cluster below level 10. */
-export async function canRestoreTimers(parts: CallerParts, key: string, options: InstanceOptions): Promise<boolean> {
-  const withoutUploads: AdminWrite = { kind: 'restore', id: '', size: 0, workId: '', workSize: 0 };
-  try {
-    // The first question makes a new cluster raise its level.
-    for (let asked = 0; asked < LEVEL_WAIT.questions; asked++) {
-      if ((await sendAdminWrite(parts, key, withoutUploads, options)) !== BELOW_LEVEL) return true;
-      await delay(parts.runtime, LEVEL_WAIT.pauseMs, options.signal);
-    }
-  } catch (error) {
-    if (!wasUnreadable(error)) throw error;
-  }
-  return false;
 }
 
 /** Uploads files, and resolves to the outcome of the request that names them. */

@@ -16,15 +16,9 @@ export function setsTimers({ functions }: Release): boolean {
  * Call it before a tenant's file is replaced. Resolves to a warning if timers may be missing afterwards.
  *
  * @param needsTimers Whether the new rows are known to need any
- * @param cause Comes before "no timers"
  */
-export async function timerWarning(
-  client: BasicCalls,
-  key: string,
-  needsTimers: boolean,
-  cause: string = 'a SQLite file has',
-): Promise<string | undefined> {
+export async function timerWarning(client: BasicCalls, key: string, needsTimers: boolean): Promise<string | undefined> {
   const work = needsTimers ? undefined : await client.get(headOfTenant(key) + WORK_SUFFIX);
   const mayNeedAny = needsTimers || (work !== undefined && decodeHead(work.value, 0).timersSet > 0);
-  return mayNeedAny ? `${cause} no timers, so ${tenantName(key)} may lack some. ${ADVICE}` : undefined;
+  return mayNeedAny ? `a SQLite file has no timers, so ${tenantName(key)} may lack some. ${ADVICE}` : undefined;
 }

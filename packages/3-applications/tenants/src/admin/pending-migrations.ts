@@ -1,13 +1,10 @@
 // A restored file gets the migrations that it lacks. If one of them did the damage, it does the damage again. So the
 // operator sees them before anything is replaced.
 import type { InstanceOptions } from '@flotilla/client';
-import { type CallerParts, wasUnreadable } from '@flotilla/client/internal/machine';
+import type { CallerParts } from '@flotilla/client/internal/machine';
 import type { PendingMigration } from '@flotilla/machine';
-import { DEPLOY_RECORD_PREFIX, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
-import type { DeployRecord } from '../deploys/deploy-record.js';
 import { compareTenantHistory, type MigrationIdentity } from '../deploys/migration-identity.js';
 import type { MigrationList } from '../deploys/release.js';
-import { databaseOf } from '../format/tenant-record.js';
 import { sendAdminWrite } from './admin-requests.js';
 
 /** So many characters of a migration's SQL are shown. */
@@ -42,20 +39,7 @@ export async function givenMigrations(
   key: string,
   options: InstanceOptions,
 ): Promise<GivenMigrations> {
-  try {
-    return (await sendAdminWrite(parts, key, { kind: 'migrations' }, options)) as GivenMigrations;
-  } catch (error) {
-    if (!wasUnreadable(error)) throw error;
-  }
-  // A leader of release 0.10 does not tell, so the last deploy stands in for it.
-  const call = { keyspace: DIRECTORY_KEYSPACE, ...(options.signal && { signal: options.signal }) };
-  const record = (await parts.client.get(DEPLOY_RECORD_PREFIX + databaseOf(key), call))?.json<DeployRecord>();
-  const migrations = (record?.migrations ?? []).map((each, at) => ({
-    ...each,
-    label: each.name || `migrations[${at}]`,
-    sql: [...each.schemaChanges, ...each.tables.map((table) => `a change of ${table}`)].join('; '),
-  }));
-  return { schema: record?.schema ?? 0, migrations, reverted: record?.reverted.map(({ id }) => id) ?? [] };
+  return (await sendAdminWrite(parts, key, { kind: 'migrations' }, options)) as GivenMigrations;
 }
 
 /** Those that would run on a file with this history, in their order. @param baseline See `CopyFromOptions` */

@@ -6,8 +6,7 @@ import { decodeSavedWork, encodeKeys, restoreReportOf, SAVED_WORK_BYTES_MAX } fr
 import type { ExtractedTenant } from '../backup/tenant-in-backup.js';
 import { tenantName } from '../format/tenant-errors.js';
 import { databaseOf } from '../format/tenant-record.js';
-import { timerWarning } from './missing-timers.js';
-import { canRestoreTimers, replaceTenant, restoreTenant, type SourceFile } from './admin-requests.js';
+import { restoreTenant, type SourceFile } from './admin-requests.js';
 
 interface Source extends ExtractedTenant {
   readonly file: SourceFile;
@@ -15,21 +14,16 @@ interface Source extends ExtractedTenant {
   readonly isTrialCopy: boolean;
 }
 
-/** Replaces a tenant's file and its timers in one step. Below cluster level 10, only the file, and without a report. */
+/** Replaces a tenant's file and its timers in one step.  */
 export async function restoreFromBackup(
   parts: CallerParts,
   key: string,
   { file, keys, backupAtMs, isTrialCopy }: Source,
   options: InstanceOptions,
-): Promise<{ readonly report?: RestoreReport; readonly warning: string | undefined }> {
+): Promise<{ readonly report: RestoreReport; readonly warning: string | undefined }> {
   const work = encodeKeys(isTrialCopy ? [] : keys);
   checkSize('the timers and effects of a tenant in a backup', work.length, SAVED_WORK_BYTES_MAX);
   const saved = decodeSavedWork(work);
-  if (!(await canRestoreTimers(parts, key, options))) {
-    const warning = await timerWarning(parts.client, key, saved.timers.size > 0, 'a cluster below level 10 restores');
-    await replaceTenant(parts, key, { file, baseline: 0 }, options);
-    return { warning };
-  }
   const report = restoreReportOf(saved, await restoreTenant(parts, key, { file, work }, options), backupAtMs);
   return { report, warning: warningAbout(key, report) };
 }

@@ -5,7 +5,7 @@ import { incompatibleVersion, isFlotillaError } from '@flotilla/errors/internal'
 import { callOf } from '@flotilla/machine-format/internal';
 import { sendAdminRequest } from './admin-requests.js';
 
-/** From release 0.11: the name of the query. A runner has it beside the program's. */
+/** The name of the query. A runner has it beside the program's. */
 export const READ_HISTORY = 'flotilla: read history';
 
 export interface RunMigration {

@@ -1,7 +1,7 @@
 import { encode } from '@flotilla/bytes/internal';
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { invalidArgument, isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { tenantName } from '../format/tenant-errors.js';
 import { ADMIN_WRITE } from './admin-formats.js';
 import { factsOfTenant } from './tenant-facts.js';
@@ -22,12 +22,7 @@ export async function vacuumTenant(client: FlotillaClient, key: string, options:
   };
   const bytesBefore = await sizeNow();
   const call = { name: 'vacuum', args: encode(ADMIN_WRITE, { kind: 'vacuum' }) };
-  try {
-    const { timeoutMs = timeoutFor(bytesBefore) } = options;
-    await sendAdminRequest(callerPartsOf(client), 'call', key, call, { ...options, timeoutMs });
-  } catch (error) {
-    const isUnknown = isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
-    throw isUnknown ? notReady('vacuum works once all members run release 0.9; nothing was changed') : error;
-  }
+  const { timeoutMs = timeoutFor(bytesBefore) } = options;
+  await sendAdminRequest(callerPartsOf(client), 'call', key, call, { ...options, timeoutMs });
   return { bytesBefore, bytes: await sizeNow() };
 }

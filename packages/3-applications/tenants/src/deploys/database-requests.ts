@@ -6,7 +6,7 @@ import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 
 interface Addressed<Q> {
   readonly question: Q;
-  /** Left out for `default`, the only database that release 0.8 knows. */
+  /** Left out for `default`. */
   readonly database: string | undefined;
 }
 

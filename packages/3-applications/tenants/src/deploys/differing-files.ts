@@ -23,7 +23,7 @@ export function differingFiles(one: Release, other: Release): string[] | undefin
  */
 export function hasSameCode(one: DeployedRelease, other: DeployedRelease, running: readonly Release[]): boolean {
   const paths = differingFiles(one, other);
-  // Flotilla 0.10 tells only a digest, which leaves out the packages.
+  // A release with too many files tells only a digest, which leaves out the packages.
   if (paths === undefined) return (one.files ?? other.files) !== undefined && one.code === other.code;
   if (one.name !== other.name || signaturesOf(one) !== signaturesOf(other)) return false;
   const all = running.map(digestsOf);

@@ -5,7 +5,6 @@ import {
   hasDatabases,
   type MemberServices,
   peersOf,
-  raiseLevelNow,
   recordDatabases,
   replicaHoldersOf,
   RequestId,
@@ -13,7 +12,6 @@ import {
   servicesOf,
 } from '@flotilla/cluster/internal';
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import type { TenantMember } from '../tenant-member.js';
 
 /** Only a member that keeps files knows it. It answers once its folder says so. */
@@ -29,8 +27,6 @@ const ASK_MS = 1_000;
 export interface FileKeeping {
   /** Whether its program has a database. */
   readonly hasCode: boolean;
-  /** See `FileHost`. */
-  readonly isOfTenantsAlone: boolean;
   /** Resolves once any program may open the member's folder, and keeps files then. Idempotent. */
   readonly markFolder: () => Promise<void>;
 }
@@ -51,38 +47,27 @@ export class FirstDatabase {
     });
   }
 
-  /** Why a database can have no tenants yet; undefined if it can. */
-  obstacleFor(database: string): string | undefined {
-    const { node } = this.#member;
-    if (hasDatabases(node)) return undefined;
-    if (node.mayUse(FeatureLevel.databases)) return this.#hasFiles ? undefined : this.#obstacle;
-    const level =
-      this.#keeping.isOfTenantsAlone && database === DEFAULT_MACHINE ? FeatureLevel.tenants : FeatureLevel.databases;
-    return node.mayUse(level)
-      ? undefined
-      : `this database needs cluster level ${level}, which a cluster reaches once all its members run this release`;
+  /** Why the cluster can have no tenants yet; undefined if it can. */
+  get obstacle(): string | undefined {
+    return hasDatabases(this.#member.node) || this.#hasFiles ? undefined : this.#obstacle;
   }
 
   /** @throws {FlotillaError} NotReady */
-  check(database: string): void {
-    const obstacle = this.obstacleFor(database);
+  check(): void {
+    const { obstacle } = this;
     if (obstacle !== undefined) throw notReady(obstacle);
   }
 
-  /** A tenant shows that all members keep files, as in a cluster of release 0.8, or in a restored one. */
+  /** A tenant shows that all members keep files, as in the folders of release 0.8, or in a restored cluster. */
   get #hasFiles(): boolean {
     return this.#member.replicas.all().some(({ directory }) => !directory.isEmpty);
   }
 
-  /** Call it periodically. Never rejects. @param needsNames Whether the program has more than the database `default` */
-  async advance(needsNames: boolean): Promise<void> {
-    const [{ node }, { hasCode, isOfTenantsAlone, markFolder }] = [this.#member, this.#keeping];
+  /** Call it periodically. Never rejects.  */
+  async advance(): Promise<void> {
+    const [{ node }, { hasCode, markFolder }] = [this.#member, this.#keeping];
     if (hasDatabases(node)) return await markFolder().catch(() => undefined);
     if (this.#isAsking || !(hasCode || this.#hasFiles)) return;
-    // A new cluster would otherwise wait for its absent seeds.
-    const level = isOfTenantsAlone && !needsNames ? FeatureLevel.tenants : FeatureLevel.databases;
-    if (!node.mayUse(level)) raiseLevelNow(node, level);
-    if (!node.mayUse(FeatureLevel.databases)) return;
     this.#isAsking = true;
     try {
       await this.#record();

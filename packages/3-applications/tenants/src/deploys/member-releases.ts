@@ -1,6 +1,5 @@
 import { flag, list, nothing, optional, struct, trailing, utf8, varint } from '@flotilla/bytes/internal';
 import { peersOf, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { DatabaseMember } from '../tenant-member.js';
 import { DEPLOYED_RELEASE, type DeployedRelease, type Release, type ReleaseFile } from './release.js';
@@ -8,7 +7,7 @@ import { DEPLOYED_RELEASE, type DeployedRelease, type Release, type ReleaseFile 
 /** A release with more files does not tell them. */
 const FILES_MAX = 4_096;
 
-/** What only a member with level 11 gets. */
+/** What follows the release in an answer. */
 interface Details extends Pick<Release, 'name' | 'files'> {
   readonly hasKeptName: boolean;
   /** The record of the rollout, as JSON. So no member learns of a held release before it learns of the hold. */
@@ -42,7 +41,7 @@ const ANNOUNCE_RELEASE: RequestKind<{ readonly member: number }, undefined> = {
   answer: nothing,
 };
 
-/** A member that has not passed its check, or that runs release 0.8, is asked again after this time (ms). */
+/** A member that has not passed its check is asked again after this time (ms). */
 const ASK_AGAIN_MS = 1_000;
 
 /** How often a starting member looks at its links, and for how long at most (ms). */
@@ -68,17 +67,15 @@ export class MemberReleases {
     this.#own = own;
     this.#changed = changed;
     const { database, requests } = member;
-    requests.serve(database, ASK_RELEASE, async (ids, from) => {
+    requests.serve(database, ASK_RELEASE, async (ids) => {
       const release = accepted();
-      return release && this.#answerWith(release, new Set(ids), peersOf(member.node)?.understoodLevelOf(from) ?? 0);
+      return release && this.#answerWith(release, new Set(ids));
     });
     requests.serve(database, ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
   }
 
-  #answerWith(own: DeployedRelease, known: ReadonlySet<string>, level: number): Answer {
+  #answerWith(own: DeployedRelease, known: ReadonlySet<string>): Answer {
     const migrations = own.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each));
-    if (level < FeatureLevel.rollouts)
-      return { release: { ...own, migrations, code: level >= FeatureLevel.codeDigests ? own.code : undefined } };
     const { name, files = [], hasKeptName = false } = own;
     const rollout = JSON.stringify(this.#member.rollout.record);
     return {

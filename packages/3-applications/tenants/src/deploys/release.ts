@@ -25,7 +25,7 @@ export interface FunctionOutline {
   readonly name: string;
   /** After `db`. With a rest parameter, `ANY_PARAMETERS`. */
   readonly parameters: number;
-  /** See `wordsOf`. They rank two releases, and members of Flotilla 0.10 look for new properties among them. */
+  /** See `wordsOf`. They rank two releases. */
   readonly words: readonly string[];
 }
 
@@ -43,11 +43,11 @@ export interface Release extends MigrationList {
   readonly legacyIds?: readonly number[];
   /** A digest of the code alone. Only its own member knows it. */
   readonly digest?: number;
-  /** The option `release`. Members of Flotilla 0.10 do not tell it. */
+  /** The option `release`.  */
   readonly name?: string | undefined;
-  /** With `module`: its files, and the packages that those import. Members of Flotilla 0.10 do not tell them. */
+  /** With `module`: its files, and the packages that those import.  */
   readonly files?: readonly ReleaseFile[] | undefined;
-  /** Flotilla 0.10 takes releases with the same number here for the same code. */
+  /** A digest of the code without its packages. It is compared if the files are too many to tell. */
   readonly code?: number | undefined;
   readonly functions: readonly FunctionOutline[];
 }
@@ -91,7 +91,7 @@ export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
 });
 
 /**
- * Calls go to the newer of two releases. Every member must rank them alike, also one of Flotilla 0.9, or two leaders
+ * Calls go to the newer of two releases. Every member must rank them alike, or two leaders
  * would hand a group back and forth.
  */
 export function isNewer(one: DeployedRelease, other: DeployedRelease): boolean {

@@ -2,7 +2,6 @@ import { flag, struct, utf8, utf8Decode } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
 import {
   DIRECTORY_KEYSPACE,
-  FeatureLevel,
   groupOfKeyspace,
   keyspacePrefix,
   ROLLOUT_KEY,
@@ -80,10 +79,8 @@ export class RolloutExchange {
 
   async #exchangeWith(member: number): Promise<void> {
     const peers = peersOf(this.#member.node);
-    const [level, hostEpoch] = [peers?.understoodLevelOf(member), peers?.hostEpochOf(member)];
-    if (peers === undefined || level === undefined) return;
-    // No release can be held or withdrawn while the cluster has such a member.
-    if (level < FeatureLevel.rollouts) return this.#rollout.adopt(undefined, true);
+    if (peers?.isReachable(member) !== true) return;
+    const hostEpoch = peers.hostEpochOf(member);
     this.#asking.add(member);
     try {
       const heard = await peers.call(member, EXCHANGE, this.#heard, { timeoutMs: ASK_MS });

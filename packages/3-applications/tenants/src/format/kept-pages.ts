@@ -17,7 +17,7 @@ export interface PagesQuestion {
   readonly page: number;
   /** The members whose pages did not match the record. */
   readonly passedOver: readonly number[];
-  /** From level 10. Without it, the answer has as many pages as fit. */
+  /**  Without it, the answer has as many pages as fit. */
   readonly part?:
     | { readonly kind: 'pages'; readonly count: number }
     /** In the place of so many pages, a hash for each chunk of them. The size of a chunk is a power of two. */

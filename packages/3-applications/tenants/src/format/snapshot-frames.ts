@@ -42,7 +42,7 @@ const FRAME: Codec<SnapshotFrame> = union('frame of a snapshot', {
 /** Frames are gathered into chunks of about this size, since each chunk is one write to the disk. */
 const CHUNK_BYTES = 262_144;
 
-/** The frame that names the databases of a snapshot, unless release 0.8 could read that. */
+/** The frame that names the databases of a snapshot, unless it has only `default`. */
 export function framesOfDatabases(names: readonly string[]): SnapshotFrame[] {
   return names.every((name) => name === DEFAULT_MACHINE) ? [] : [{ kind: 'databases', names }];
 }

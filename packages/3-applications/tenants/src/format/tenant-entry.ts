@@ -6,7 +6,7 @@ import { RECORD, type TenantRecord } from './tenant-record.js';
 
 /** The first byte. A store would take it for the version of a command, and stop. */
 const FORMAT = 0xf1;
-/** From level 9. The changed keys follow with their length, and then an entry of the first format. */
+/**  The changed keys follow with their length, and then an entry of the first format. */
 const FORMAT_WITH_WORK = 0xf2;
 
 /** What an entry was computed from: the version of the tenant's record, or 0. It applies only if that still holds. */

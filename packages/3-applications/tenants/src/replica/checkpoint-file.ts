@@ -44,7 +44,7 @@ function fieldsWith(totals: Codec<Totals>): Codec<Checkpoint> {
   return struct<Checkpoint>({ record: blob(), totals, largeChanges, doubted: list(QUALIFIED_KEY), removedAt: varint });
 }
 
-/** From version 1. Release 0.8 reads the first, which is written unless a named database has tenants. */
+/** From version 1. The first is written unless a named database has tenants. */
 const VERSIONS = [fieldsWith(OF_DEFAULT), fieldsWith(mapOf(utf8(), OF_DATABASE))] as const;
 
 /**

@@ -11,7 +11,6 @@ import {
   servicesOf,
 } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 
 const ASK_BASE: RequestKind<number, number> = {
   id: RequestId.TenantSnapshotBase,
@@ -28,10 +27,6 @@ export class SnapshotBases {
   start(node: ClusterNode, ownBase: (group: number) => number): void {
     this.#node = node;
     (servicesOf(node) as MemberServices).serveRequests(ASK_BASE, async (group) => ownBase(group));
-  }
-
-  mayUse(feature: 'packedPages' | 'partialSnapshots' | 'databases'): boolean {
-    return this.#node?.mayUse(FeatureLevel[feature]) === true;
   }
 
   get hasDatabases(): boolean {

@@ -9,7 +9,7 @@ import { TenantMachine } from './tenant-machine.js';
 /** A replica with tenants of one page, which is filled with the tenant's version. No checkpoint has synced them. */
 async function replicaWith(versions: Record<string, number>) {
   const [disk, keys, resolved] = [memoryDisk(), new KvStateMachine(), () => Promise.resolve()];
-  const host = { disk, isOfTenantsAlone: true, markFolder: resolved, pause: resolved, released() {}, changing() {} };
+  const host = { disk, markFolder: resolved, pause: resolved, released() {}, changing() {} };
   const machine = new TenantMachine(keys, host);
   await machine.open({ group: 1, folder: 'group' });
   const replica = machine.replica!;
@@ -19,7 +19,7 @@ async function replicaWith(versions: Record<string, number>) {
     replica.directory.set(key, { version, pages: 1, sum: file.end(1), migrations: 0, schema: 0, changedAtMs: 0 });
     replica.files.rewritten(key);
   }
-  const snapshotSince = (base: number) => pinSnapshot(keys, replica.files, replica, { base, zeroRuns: true });
+  const snapshotSince = (base: number) => pinSnapshot(keys, replica.files, replica, base);
   return { disk, machine, snapshotSince };
 }
 

@@ -13,22 +13,17 @@ const PIECE_PAGES = 64;
 /** The keys that are looked up in one walk of the store. */
 const KEYS_AT_ONCE = 256;
 
-/** What a snapshot may leave out. */
-export interface Omissions {
-  /** The tenants that have not changed after this revision of the store; 0: none. */
-  readonly base: number;
-  readonly zeroRuns: boolean;
-}
-
 /**
  * Pins the records and the large changes, and reads the files later, while they change. The receiver applies the log
  * from the snapshot's index, as after a crash.
+ *
+ * @param base It leaves out the tenants that have not changed after this revision of the store; 0: none
  */
 export function pinSnapshot(
   keys: KvStateMachine,
   files: TenantFiles,
   { large, directory }: Pick<TenantReplica, 'large' | 'directory'>,
-  { base, zeroRuns }: Omissions,
+  base: number,
 ): PinnedSnapshot {
   const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
   const [contents, { databases }] = [store.pinContents(), directory];
@@ -41,7 +36,7 @@ export function pinSnapshot(
     const changing = new Set(largeChanges.map(({ key }) => key));
     for (const database of databases)
       for (const { key, revision } of tenantsIn(contents, recordsPrefixOf(database)))
-        if (revision > base || changing.has(key)) yield* framesOfTenant(files, key, zeroRuns ? 'packedPiece' : 'piece');
+        if (revision > base || changing.has(key)) yield* framesOfTenant(files, key);
     for (const [at, change] of largeChanges.entries()) yield* framesOfChange(staged[at], change);
     yield { kind: 'end', largeChanges };
   }
@@ -80,18 +75,14 @@ function* tenantsIn(
 }
 
 /** The replay brings all pages that the file gains meanwhile, and removes a file that is missing now. */
-function* framesOfTenant(
-  files: TenantFiles,
-  key: string,
-  kind: 'piece' | 'packedPiece',
-): Generator<SnapshotFrame, void, undefined> {
+function* framesOfTenant(files: TenantFiles, key: string): Generator<SnapshotFrame, void, undefined> {
   using file = files.disk.open(files.pathsOf(key).file);
   if (file === undefined) return;
   const pages = Math.ceil(file.size / PAGE_BYTES);
   yield { kind: 'tenant', key };
   for (let page = 1; page <= pages; page += PIECE_PAGES) {
     const bytes = new Uint8Array(Math.min(PIECE_PAGES, pages + 1 - page) * PAGE_BYTES);
-    yield { kind, page, bytes: readPages(file, page, bytes) };
+    yield { kind: 'packedPiece', page, bytes: readPages(file, page, bytes) };
   }
   yield { kind: 'tenantEnd', pages };
 }

@@ -21,8 +21,6 @@ const [APPLIED, OUTDATED] = [new Uint8Array(0), Uint8Array.of(1)];
 /** What the state machines of one member share. */
 export interface FileHost {
   readonly disk: TenantDisk;
-  /** Whether its folder was made for a cluster of tenants alone, which may have members of release 0.8. */
-  readonly isOfTenantsAlone: boolean;
   /** Undefined for a member that does not run. */
   readonly bases?: SnapshotBases;
   /** Resolves once the member's folder says that its groups keep files. */
@@ -93,7 +91,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   get partialSnapshots(): PartialSnapshots | undefined {
     const bases = this.#host.bases;
-    if (bases?.mayUse('partialSnapshots') !== true) return undefined;
+    if (bases === undefined) return undefined;
     return {
       baseOf: (peer) => bases.of(peer, this.#opened().group),
       restoredBytes: (base) => this.#opened().directory.pagesChangedAfter(base) * PAGE_BYTES,
@@ -208,12 +206,8 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   snapshot(): PinnedSnapshot {
     const replica = this.#opened();
-    const isForOlderMembers = this.#host.isOfTenantsAlone && this.#host.bases?.mayUse('databases') !== true;
-    if (!this.#hasFiles && !isForOlderMembers) return this.#keys.snapshot();
-    return pinSnapshot(this.#keys, replica.files, replica, {
-      base: this.#base,
-      zeroRuns: this.#host.bases?.mayUse('packedPages') === true,
-    });
+    if (!this.#hasFiles) return this.#keys.snapshot();
+    return pinSnapshot(this.#keys, replica.files, replica, this.#base);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -230,7 +224,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   get refusesSplits(): boolean {
-    return this.#host.isOfTenantsAlone || this.#hasFiles || this.#host.bases?.hasDatabases === true;
+    return this.#hasFiles || this.#host.bases?.hasDatabases === true;
   }
 
   get #hasFiles(): boolean {

@@ -1,5 +1,4 @@
 import { METADATA_GROUP, votersAtRest, votersMax } from '@flotilla/routing/internal';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { rackOf, zoneOf } from '../world/computer-layout.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
@@ -11,7 +10,7 @@ const DOMAINS_MIN = 3;
  * have as many voters as the replication factor (five for group 0) and the number of nodes allow. A node that would
  * make that number even is a learner.
  *
- * From cluster level 2, losing one zone or rack must not stop a group if that can be avoided; group 0 may have three
+ * Losing one zone or rack must not stop a group if that can be avoided; group 0 may have three
  * voters for that. A small computer holds no more than fits. The other computers of a rack vote in equally many data
  * groups, within one.
  */
@@ -22,9 +21,6 @@ export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: numbe
     if (running === undefined || state !== 'active') return `${name} is ${state ?? 'not a member'}`;
     computers.set(running.nodeId, name);
   }
-  const isBalanced = [...cluster.nodes.values()].every(
-    ({ running }) => running?.mayUse(FeatureLevel.rebalancing) === true,
-  );
   const replicas = new Map([...computers.values()].map((name) => [name, 0]));
   for (const group of cluster.groups) {
     const leader = cluster.leader(group)?.running;
@@ -41,11 +37,11 @@ export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: numbe
     if (learners.length > waiting) return `group ${group} has the learners ${learners.join(' ')}`;
     const voters = members.map((id) => computers.get(id) ?? '');
     const fewest = mayHaveThree ? Math.min(3, voters.length) : voters.length;
-    const exposed = isBalanced ? exposure(cluster, [...computers.values()], voters, fewest) : undefined;
+    const exposed = exposure(cluster, [...computers.values()], voters, fewest);
     if (exposed !== undefined) return `group ${group} would stop with ${exposed}`;
     if (group !== METADATA_GROUP) for (const name of voters) replicas.set(name, (replicas.get(name) ?? 0) + 1);
   }
-  return computers.size >= replicationFactor && isBalanced ? whyUneven(cluster, replicas) : undefined;
+  return computers.size >= replicationFactor ? whyUneven(cluster, replicas) : undefined;
 }
 
 /** The widest domain that holds half of the voters, although `fewest` voters could be placed without such a domain. */

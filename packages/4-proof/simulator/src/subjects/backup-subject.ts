@@ -1,6 +1,5 @@
 import type { KvGroups } from '@flotilla/kv';
 import { defineMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { kvApplicationWith } from '../world/application.js';
 import { BackupWorkload, type Bank, TIMEOUT_MS } from './backup-workload.js';
@@ -25,7 +24,6 @@ const account = /* @__PURE__ */ defineMachine({
 });
 
 const BANK: Bank = {
-  level: FeatureLevel.exactBackups,
   async transfer(client, number, prng) {
     const sender = client.machine<typeof account>().of(prng.pick(ACCOUNTS), { timeoutMs: TIMEOUT_MS });
     await sender.transfer(number, prng.pick(ACCOUNTS), prng.integer(1, 1_000_000));

@@ -24,8 +24,6 @@ export interface Account {
 
 /** What the clients of a `BackupWorkload` do with their money. */
 export interface Bank {
-  /** The cluster level that it needs. */
-  readonly level: number;
   transfer(client: FlotillaClient, number: number, prng: Prng, begunAtMs: number): Promise<void>;
   /** Resolves to all accounts, once no money is on its way. */
   accountsOf(client: FlotillaClient, runtime: Runtime): Promise<readonly Account[]>;
@@ -107,7 +105,7 @@ export class BackupWorkload implements Workload {
     const loop = async (): Promise<void> => {
       while (!this.#isStopped) {
         await delay(this.#runtime, prng.integer(1, pauseMsMax));
-        if (!this.#hasLevel) continue;
+        if (!this.#isReady) continue;
         this.operations++;
         await operation(prng).catch((error: unknown) => {
           if (!isFlotillaError(error) || error.code === 'Internal') this.#failure ??= error as Error;
@@ -117,8 +115,8 @@ export class BackupWorkload implements Workload {
     this.#loops.push(loop());
   }
 
-  get #hasLevel(): boolean {
-    return this.#context.cluster.readyNode()?.mayUse(this.#bank.level) === true;
+  get #isReady(): boolean {
+    return this.#context.cluster.readyNode() !== undefined;
   }
 
   async #transfer(client: FlotillaClient, prng: Prng): Promise<void> {
@@ -160,7 +158,7 @@ export class BackupWorkload implements Workload {
 
   /** Once the faults are over, a backup must succeed and be exact. */
   async probe(): Promise<void> {
-    if (!this.#hasLevel) return;
+    if (!this.#isReady) return;
     this.#probedAt = this.#history.now;
     await (this.#points?.nextPoint() ?? this.#backUp(0, { isUnderFaults: false }));
     const begunAt = this.#history.begin();

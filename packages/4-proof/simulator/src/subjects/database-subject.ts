@@ -50,7 +50,7 @@ function restoringWith(engine: TemporaryEngine): Bank['withRestored'] {
       async (name) => [name, await engine.loadDatabase(machines[name] as object as SqliteDefinition)] as const,
     );
     const databases = new Map(await Promise.all(loaded));
-    const parts = { groups, runtime, databases, client, isOfTenantsAlone: false, markFolder: () => Promise.resolve() };
+    const parts = { groups, runtime, databases, client, markFolder: () => Promise.resolve() };
     const member = await engine.startMember(folder, parts);
     try {
       return await withRestoredCopy(

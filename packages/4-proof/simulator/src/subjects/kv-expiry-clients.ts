@@ -5,7 +5,6 @@ import type { OperationAnswer } from '@flotilla/protocol';
 import type { CheckOptions, Operation } from '@flotilla/linearizability';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { drawLogUniform } from '../faults/define-fault.js';
 import { violated } from '../invariants/invariant.js';
 import type { ClientHistory } from '../workload/client-history.js';
@@ -183,10 +182,8 @@ export class KvExpiryClients {
    * @returns The number of keys whose histories the checker could not decide
    */
   async check(client: FlotillaClient, options: CheckOptions): Promise<number> {
-    if (this.#options.cluster.readyNode()?.mayUse(FeatureLevel.keyExpiry) === true) {
-      const last = this.#put('last', this.#options.history.nextNumber(), 1_000, false);
-      await this.#call(client, 'prober', last, SETTLED_TIMEOUT_MS);
-    }
+    const last = this.#put('last', this.#options.history.nextNumber(), 1_000, false);
+    await this.#call(client, 'prober', last, SETTLED_TIMEOUT_MS);
     await Promise.all([...this.#keys()].map((key) => this.#checkEnds(client, key)));
     const history = [...this.#history, ...this.#failed.flatMap((write) => this.#resolve(write))];
     const { undecided, violation } = checkLinearizable(expiringNumbers, history, options);

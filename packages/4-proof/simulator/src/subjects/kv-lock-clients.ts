@@ -1,11 +1,9 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeCommand, vshardOfLease } from '@flotilla/protocol/internal';
-import { MessageType } from '@flotilla/raft-core';
 import { groupOfVshard } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { InvariantViolation, violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import { envelopeOf, splitOf } from '../observation/session-entry.js';
@@ -17,8 +15,6 @@ const NAME = 'job';
 const ABANDONED_MS = 5_000;
 /** Changes of leader while an abandoned lease runs out. */
 const LEADER_CHANGES = 4;
-/** Interval between checks of the cluster level, in ms. */
-const LEVEL_POLL_MS = 200;
 /** The error codes of requests during an outage. */
 const OUTAGE_CODES = new Set(['Timeout', 'SessionExpired', 'ConnectionClosed', 'ProposalOutcomeUnknown']);
 /** The fault that makes clocks too inaccurate for leases. */
@@ -52,8 +48,6 @@ export class KvLockClients {
   readonly #end = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
-  /** When a leadership was last transferred, or a group split. Below cluster level 3, that restarts leases. */
-  #movedAtMs = -Infinity;
 
   /** @param report Called with each violation */
   constructor(cluster: SimulatedCluster, prng: Prng, report: (error: unknown) => void) {
@@ -71,8 +65,6 @@ export class KvLockClients {
 
   async #run({ client, runtime }: LockClient, process: number, prng: Prng): Promise<void> {
     const { signal } = this.#end;
-    // Below cluster level 2, every attempt is refused and retried. One client is enough to test that.
-    while (process > 1 && !signal.aborted && !this.#mayUseLeases()) await delay(runtime, LEVEL_POLL_MS);
     while (!signal.aborted) {
       try {
         const lock = await this.#lock(client);
@@ -89,10 +81,6 @@ export class KvLockClients {
       }
       await delay(runtime, prng.integer(1, 500), signal).catch(() => undefined);
     }
-  }
-
-  #mayUseLeases(): boolean {
-    return [...this.#cluster.nodes.values()].some(({ running }) => running?.mayUse(FeatureLevel.leases) === true);
   }
 
   /** Holds the lock for a while. Meanwhile the client may be paused, or an operator may revoke the lock. */
@@ -161,12 +149,10 @@ export class KvLockClients {
 
   /** Detects expired leases, on which no client may still rely. */
   observe(observation: Observation): void {
-    if (observation.kind === 'message-leaves' && observation.message.type === MessageType.TimeoutNow) this.#moved();
     if (observation.kind !== 'applied') return;
     const { group } = observation.replica;
     for (const { data } of observation.commands) {
       const { child = 0, vshards = [] } = splitOf(data) ?? {};
-      if (vshards.length > 0) this.#moved();
       for (const vshard of vshards) this.#owners.set(vshard, Math.max(child, this.#owners.get(vshard) ?? 0));
       if (this.#holders.size === 0) continue;
       const envelope = envelopeOf(data);
@@ -177,10 +163,6 @@ export class KvLockClients {
       // A parent ignores the leases that a split has moved away.
       this.#expired(new Set(leases.filter((lease) => (this.#owners.get(vshardOfLease(lease)) ?? group) === group)));
     }
-  }
-
-  #moved(): void {
-    this.#movedAtMs = this.#cluster.director.now();
   }
 
   #expired(leases: ReadonlySet<number>): void {
@@ -207,13 +189,7 @@ export class KvLockClients {
   async probe(victim: LockClient, client: FlotillaClient): Promise<void> {
     const { lease } = await victim.client.lock(NAME, { ttlMs: this.#ttlMs });
     victim.runtime.halt();
-    const keepsTime = [...this.#cluster.nodes.values()].every(
-      ({ running }) => running?.mayUse(FeatureLevel.leaseDeadlines) !== false,
-    );
-    const [lock] = await Promise.all([
-      this.#takeOver(client, this.#ttlMs + ABANDONED_MS, keepsTime),
-      keepsTime ? this.#changeLeaders(lease) : undefined,
-    ]);
+    const [lock] = await Promise.all([this.#takeOver(client, this.#ttlMs + ABANDONED_MS), this.#changeLeaders(lease)]);
     await lock.release();
   }
 
@@ -230,10 +206,8 @@ export class KvLockClients {
     }
   }
 
-  async #takeOver(client: FlotillaClient, timeoutMs: number, keepsTime: boolean): Promise<Lock> {
-    const beginMs = this.#cluster.director.now();
+  async #takeOver(client: FlotillaClient, timeoutMs: number): Promise<Lock> {
     return await client.lock(NAME, { ttlMs: this.#ttlMs, timeoutMs }).catch((error: unknown) => {
-      if (!keepsTime && this.#movedAtMs >= beginMs) return this.#takeOver(client, timeoutMs, keepsTime);
       violated('abandoned-lease', `the lock is not free ${timeoutMs} ms after its holder died: ${String(error)}`);
     });
   }

@@ -4,7 +4,6 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from '@flotilla/protocol';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { violated } from '../invariants/invariant.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { LockClient } from './kv-lock-clients.js';
@@ -46,17 +45,15 @@ export class KvQueueClients {
   /** Runs until the signal aborts. Rejects with the first violation. */
   async run(one: LockClient, other: LockClient): Promise<void> {
     await Promise.all([
-      this.#repeat(FeatureLevel.namedKeyspaces, () => this.#shareKeyspace(one.client, other.client)),
-      this.#repeat(1, () => this.#moveJob(one.client, other.client)),
-      this.#repeat(FeatureLevel.guardedWrites, () =>
-        together(this.#work(one, other.client), this.#work(other, one.client)),
-      ),
+      this.#repeat(() => this.#shareKeyspace(one.client, other.client)),
+      this.#repeat(() => this.#moveJob(one.client, other.client)),
+      this.#repeat(() => together(this.#work(one, other.client), this.#work(other, one.client))),
     ]);
   }
 
-  async #repeat(level: number, step: () => Promise<void>): Promise<void> {
+  async #repeat(step: () => Promise<void>): Promise<void> {
     while (!this.#signal.aborted) {
-      if (this.#cluster.readyNode()?.mayUse(level) === true) await together(step());
+      if (this.#cluster.readyNode() !== undefined) await together(step());
       await this.#pause(PAUSE_MS_MAX);
     }
   }

@@ -5,7 +5,6 @@ import { keyValue } from '@flotilla/linearizability';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { ExactlyOnce, oneOwnerPerVshard } from '../invariants/session-rules.js';
 import type { Observation } from '../observation/observation.js';
 import { ClientHistory } from '../workload/client-history.js';
@@ -294,8 +293,7 @@ class KvWorkload implements Workload {
       await this.#writeProbe(client, key);
       this.#oracle.checkPair(await client.get(key, { timeoutMs: PROBE_TIMEOUT_MS }));
     }
-    const mayUseLeases = this.#context.cluster.readyNode()?.mayUse(FeatureLevel.leases) === true;
-    if (mayUseLeases) await this.#locks?.probe(await this.#connectDoomedClient(), client);
+    await this.#locks?.probe(await this.#connectDoomedClient(), client);
   }
 
   /** A leader hears a little later that a member has room again. The run's deadline bounds the retries. */

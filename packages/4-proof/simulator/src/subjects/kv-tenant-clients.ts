@@ -2,7 +2,6 @@ import type { FlotillaClient, Keyspace } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
-import { FeatureLevel } from '@flotilla/wire/internal';
 import { violated } from '../invariants/invariant.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
@@ -36,8 +35,7 @@ export class KvTenantClients {
   /** Runs until the signal aborts. Rejects with the first violation. */
   async run(one: FlotillaClient, other: FlotillaClient): Promise<void> {
     const names = Array.from({ length: TENANTS }, (_, at) => `tenant-${at}`);
-    while (!this.#signal.aborted && this.#cluster.readyNode()?.mayUse(FeatureLevel.keyspaceSplits) !== true)
-      await this.#pause(WRITE_PAUSE_MS);
+    while (!this.#signal.aborted && this.#cluster.readyNode() === undefined) await this.#pause(WRITE_PAUSE_MS);
     const tenants = names.flatMap((name) => {
       const [mine, yours] = [one.keyspace(name), other.keyspace(name)];
       return [this.#count(name, mine), this.#watch(name, yours), this.#lock(name, [mine, yours])];

@@ -1,7 +1,6 @@
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { type AnyMachine, type Instances, instancesOf, storesOfMachines } from '@flotilla/machine/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
@@ -137,16 +136,15 @@ class MachineWorkload implements Workload {
     const { cluster, plan } = this.#context;
     while (!this.#isStopped) {
       await delay(cluster.director, prng.integer(1, 2 * LOOPS * plan.pauseMs));
-      if (!this.#logsChanges) continue;
+      if (!this.#isReady) continue;
       if (this.operations === 0) this.#deploys?.begin(cluster, prng);
       const { model, key } = prng.pick(this.#application.targets);
       await this.#call(caller, model, model.draw(prng, key), prng.pick(TIMEOUTS_MS));
     }
   }
 
-  /** Below that level each replica runs the calls, and edited code would make them differ. */
-  get #logsChanges(): boolean {
-    return this.#context.cluster.readyNode()?.mayUse(FeatureLevel.machineChanges) === true;
+  get #isReady(): boolean {
+    return this.#context.cluster.readyNode() !== undefined;
   }
 
   /** Resolves to whether the call was answered. */
@@ -198,7 +196,7 @@ class MachineWorkload implements Workload {
   /** Each instance must answer a call. */
   async probe(): Promise<void> {
     const { cluster, prng } = this.#context;
-    if (this.#prober === undefined || !this.#logsChanges) return;
+    if (this.#prober === undefined || !this.#isReady) return;
     await this.#deploys?.takeBack(cluster);
     this.#isProbing = true;
     for (const { model, key } of this.#application.targets) {

@@ -2,7 +2,6 @@
 // messages.
 import type { FlotillaClient } from '@flotilla/client';
 import { type AnyMachine, databaseMachine, defineMachine } from '@flotilla/machine/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { violated } from '../invariants/invariant.js';
@@ -111,7 +110,6 @@ export function machinesAfter(deploys: number): Readonly<Record<(typeof KINDS)[n
 }
 
 export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
-  level: FeatureLevel.databases,
   async transfer(client, number, prng, begunAtMs) {
     const wait = { timeoutMs: TIMEOUT_MS };
     if (prng.chance(0.1))

@@ -64,7 +64,6 @@ export class TenantComputer {
     const tenants = keepTenants(groups, runtime, {
       disk,
       databases: new Map([[DEFAULT_MACHINE, { runner, scratch: 'scratch', tenantBytesMax: 2 ** 30 }]]),
-      isOfTenantsAlone: true,
       markFolder: () => Promise.resolve(),
     });
     const process: Process = (this.process = { runtime, disk, tenants, server: undefined });

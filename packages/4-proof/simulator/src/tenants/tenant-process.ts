@@ -82,7 +82,6 @@ export class TenantProcess implements ApplicationInstance {
     const tenants = keepTenants(groups, this.#life.runtime, {
       disk: this.#disk,
       databases,
-      isOfTenantsAlone: machines.size === 1 && databases.has(DEFAULT_MACHINE),
       markFolder: () => Promise.resolve(),
       client: isChecked ? client : undefined,
     });

@@ -1,5 +1,5 @@
 import { convert, hex, list, rest, struct, trailing, varint } from '@flotilla/bytes/internal';
-import type { Catalog, SnapshotStore } from '@flotilla/storage';
+import type { SnapshotStore } from '@flotilla/storage';
 import {
   type CatalogChange,
   CatalogKey,
@@ -138,10 +138,4 @@ export async function finishStaged(
   await publishStaged(snapshots, votersOf, record.staged);
   await catalog.forgetStaged();
   return { ...record, staged: [] };
-}
-
-/** The cluster level that a stopped node has last seen. Undefined if it is in no cluster. */
-export async function storedClusterLevel(catalog: Catalog): Promise<number | undefined> {
-  const { nodeId, metadata } = await new NodeCatalog(catalog).load();
-  return nodeId === 0 ? undefined : metadata.level;
 }

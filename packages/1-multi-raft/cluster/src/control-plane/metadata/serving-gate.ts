@@ -1,3 +1,4 @@
+import { type FlotillaError, notReady } from '@flotilla/errors/internal';
 import { SERVING_LEVEL } from '@flotilla/wire/internal';
 import type { MetadataState } from './metadata-state.js';
 
@@ -12,4 +13,9 @@ export const LEVEL_RISE: string =
  */
 export function isBelowServingLevel({ level }: MetadataState): boolean {
   return level < SERVING_LEVEL;
+}
+
+/** The gate, for work that neither proposes nor asks for a read index. Undefined once the gate is open. */
+export function gateRefusal(node: { mayUse(level: number): boolean }): FlotillaError | undefined {
+  return node.mayUse(SERVING_LEVEL) ? undefined : notReady(LEVEL_RISE);
 }

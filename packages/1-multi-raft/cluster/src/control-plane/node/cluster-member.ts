@@ -30,7 +30,6 @@ import { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
 import { type DataPlaneOptions, newDataPlane } from './data-plane.js';
 import { answerRequests } from './member-handlers.js';
-import { ProgramChecks } from './program-checks.js';
 import { VshardRequests } from './vshard-requests.js';
 
 /** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
@@ -82,7 +81,6 @@ export class ClusterMember {
   readonly #options: ClusterMemberOptions;
   readonly #metadataSaves: MetadataSaves;
   readonly #pulls: MetadataPulls;
-  readonly #programChecks: ProgramChecks;
   readonly #expiry: SessionExpiry;
   readonly #generationKeeper: GenerationKeeper;
   readonly #abort = new AbortController();
@@ -113,8 +111,7 @@ export class ClusterMember {
       levelMax: config.maxClusterLevel,
       stopping,
     });
-    this.#programChecks = new ProgramChecks({ needs: options.programNeeds, peers, failed: options.failed });
-    const data = newDataPlane(options, peers, this.#programChecks);
+    const data = newDataPlane(options, peers);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     this.generations = new KnownGenerations({ groups, peers, view });
@@ -351,7 +348,6 @@ export class ClusterMember {
   peerConnected(node: number, hostEpoch: number): void {
     this.liveness.connected(node, hostEpoch);
     this.control.peerConnected(node);
-    this.#programChecks.peerConnected(node);
   }
 
   // Status

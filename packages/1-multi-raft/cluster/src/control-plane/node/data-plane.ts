@@ -16,7 +16,7 @@ import { mayVote } from '../placement/replica-keeper.js';
 import { RestartFence } from '../repair/restart-fence.js';
 import type { ControlPlaneOptions } from './control-plane.js';
 import type { ResolvedNodeOptions } from './node-options.js';
-import type { ProgramChecks, ProgramNeeds } from './program-checks.js';
+import type { ProgramNeeds } from './program-needs.js';
 
 /** Options for `newDataPlane`. */
 export interface DataPlaneOptions
@@ -33,9 +33,9 @@ export interface DataPlaneOptions
 }
 
 /** Makes the loop that replicates the groups of a member, from the settings of its node. */
-export function newDataPlane(options: DataPlaneOptions, peers: Peers, checks: ProgramChecks): RaftLoop {
+export function newDataPlane(options: DataPlaneOptions, peers: Peers): RaftLoop {
   const { runtime, config, links, epoch, view, log, snapshots, onEvent } = options;
-  const groups = newHostedGroups(options, peers, checks);
+  const groups = newHostedGroups(options, peers);
   return new RaftLoop({
     groups,
     log,
@@ -60,7 +60,7 @@ export function newDataPlane(options: DataPlaneOptions, peers: Peers, checks: Pr
   });
 }
 
-function newHostedGroups(options: DataPlaneOptions, peers: Peers, checks: ProgramChecks): HostedGroups {
+function newHostedGroups(options: DataPlaneOptions, peers: Peers): HostedGroups {
   const { runtime, config, view, trace } = options;
   const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
   return new HostedGroups({
@@ -72,7 +72,7 @@ function newHostedGroups(options: DataPlaneOptions, peers: Peers, checks: Progra
           user: options.metadataStateMachine?.(),
           listener: (state) => view.offer(state),
         });
-      checks.beforeDataGroup(view.state.hasDatabases);
+      options.programNeeds?.beforeDataGroup({ hasDatabases: view.state.hasDatabases });
       return options.stateMachine(group);
     },
     timing: {

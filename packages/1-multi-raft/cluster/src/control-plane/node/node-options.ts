@@ -9,7 +9,7 @@ import type { StateMachine } from '../../host/state-machine.js';
 import type { ClusterNodeConfig } from '../config/cluster-config.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer-parts.js';
-import type { ProgramNeeds } from './program-checks.js';
+import type { ProgramNeeds } from './program-needs.js';
 
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {

@@ -65,7 +65,7 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
     },
   },
 
-  // A node that has joined is added to a group as a learner. When it learns of this, its catalog hangs until it is a
+  // While a node joins, it is added to a group as a learner. When it learns of this, its catalog hangs until it is a
   // voter, and then the node loses power. Everything that it had acknowledged must still be there, because the
   // catalog is saved before the first record of a group.
   'crash-while-a-replica-opens': {
@@ -76,12 +76,15 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
       const { leader, follower } = await run.roles(2_000);
       const joining = run.cluster.addComputer();
       await joining.start();
-      await run.expectWithin(10_000, () => (statusOf(joining, 0)?.appliedIndex ?? 0) > 0, 'the node did not join');
-      // Its earlier groups are in the catalog by now.
-      await run.wait(1);
-      run.hangDisk(joining, ({ path }) => path.includes('catalog'));
+      // The node has received its answer. It can be reached, but cannot say yet that it is ready.
+      await run.expectWithin(10_000, () => joining.running?.clusterId !== undefined, 'the node did not join');
+      run.hangDisk(joining, () => true);
       run.replace(follower, joining);
-      await run.expectWithin(5_000, () => hasLearner(leader, joining), 'the new node was not added to the group');
+      await run.expectWithin(15_000, () => hasLearner(leader, joining), 'the joining node was not added to the group');
+      run.releaseDisks();
+      // Its earlier groups are in the catalog by then, and it has not been asked yet to open the new one.
+      await run.wait(45);
+      run.hangDisk(joining, ({ path }) => path.includes('catalog'));
       await run.wait(8_000);
       joining.powerCut('none');
       run.releaseDisks();

@@ -12,8 +12,8 @@ type Save = (group: number, store: KvStore, address: InstanceAddress) => Promise
 interface Remains {
   /** The index of the last call that this process has applied from the log; 0 if none. */
   lastCall: number;
-  /** The end of the log at level 3, which may hold calls; 0 once it is applied. */
-  logEnd: number;
+  /** The index up to which the log may hold calls; 0 once it is applied, and undefined until the group is open. */
+  logEnd: number | undefined;
   /** Instances that may have stored calls, by their key in the store. */
   readonly instances: Map<string, InstanceAddress>;
   isBusy: boolean;
@@ -23,12 +23,13 @@ interface Remains {
 const SAVES_MAX = 4;
 
 /**
- * Ends the dependence on old calls once the cluster is at level 4. Each replica takes a snapshot, so that no restart
+ * Ends the dependence on old calls once the cluster serves. Each replica takes a snapshot, so that no restart
  * replays them from the log. The leader saves the state of each instance that is stored with some.
  */
 export class Upgrade {
   readonly #groups: KvGroups;
   readonly #remains = new Map<number, Remains>();
+  #expectsCalls = false;
 
   constructor(groups: KvGroups) {
     this.#groups = groups;
@@ -44,32 +45,31 @@ export class Upgrade {
     this.#remainsOf(group).instances.set(key, addressOfStored(key));
   }
 
-  /** Whether this process has run calls from the group's log, so that its replicas may differ. */
-  hasRunCalls(group: number): boolean {
-    return (this.#remains.get(group)?.lastCall ?? 0) > 0;
-  }
-
-  /** Call it periodically at level 3. A member is ready before it has replayed the logs of its data groups. */
-  noteLogs(node: ClusterNode): void {
-    for (const { group, lastIndex } of node.groupStatuses()) this.#remainsOf(group).logEnd = lastIndex;
+  /** The cluster has been at level 3 since this process started. A member is ready before it has replayed its logs. */
+  expectCallsInLogs(): void {
+    this.#expectsCalls = true;
   }
 
   /** Whether a restart may still run old calls. */
   isUnfinished(node: ClusterNode): boolean {
+    if (this.#expectsCalls)
+      for (const { group, lastIndex } of node.groupStatuses()) this.#remainsOf(group).logEnd ??= lastIndex;
     for (const [group, remains] of this.#remains) {
       if (this.#groups.machine(group) === undefined) continue;
-      if (remains.logEnd > 0 && node.groupStatus(group).appliedIndex >= remains.logEnd) remains.logEnd = 0;
-      if (remains.logEnd > 0 || remains.instances.size > 0 || this.#needsSnapshot(node, group)) return true;
+      const { logEnd = 0 } = remains;
+      if (logEnd > 0 && node.groupStatus(group).appliedIndex < logEnd) return true;
+      if (logEnd > 0) remains.logEnd = 0;
+      if (remains.instances.size > 0 || this.#needsSnapshot(node, group)) return true;
     }
     return false;
   }
 
   /** @throws {FlotillaError} NotReady while a new change would rest on calls that a restart replays */
   checkSnapshot(node: ClusterNode, group: number): void {
-    if (this.#needsSnapshot(node, group)) throw notReady(`group ${group} saves its state for cluster level 4`);
+    if (this.#needsSnapshot(node, group)) throw notReady(`group ${group} is saving the instances of release 0.3`);
   }
 
-  /** Call it periodically, from level 4. */
+  /** Call it periodically. */
   tick(node: ClusterNode, save: Save): void {
     for (const [group, remains] of this.#remains) {
       const store = this.#groups.machine(group)?.store;
@@ -101,7 +101,7 @@ export class Upgrade {
   }
 
   #remainsOf(group: number): Remains {
-    const remains = this.#remains.get(group) ?? { lastCall: 0, logEnd: 0, instances: new Map(), isBusy: false };
+    const remains = this.#remains.get(group) ?? { lastCall: 0, logEnd: undefined, instances: new Map(), isBusy: false };
     this.#remains.set(group, remains);
     return remains;
   }

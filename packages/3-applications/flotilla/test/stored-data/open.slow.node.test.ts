@@ -70,13 +70,16 @@ async function compareTenants(tenants: Keyed, rows: Record<string, Rows>, level:
 
 test('a member of an early cluster serves nothing until a majority has raised the level', async () => {
   const { folder } = unpack(2, 'keys');
-  const member = await open(folder, 'keys', [1], serve);
-  const { node } = member;
+  const newTransport = await storedAddresses();
+  const { node } = await open(folder, 'keys', [1], (place) => serve({ ...place, transports: [newTransport()] }));
   await until(() => node.lifecycle.phase === 'bootstrapping');
   for (const call of [() => node.proposeToGroup(1, Uint8Array.of(1)), () => node.readIndex(1), () => node.pauseMoves()])
     await expect(call()).rejects.toMatchObject({ code: 'NotReady' });
-  const stale = member.client().then((client) => client.get('key/1', { consistency: 'stale', timeoutMs: 3_000 }));
-  await expect(stale).rejects.toThrow('level 11');
+  await using client = await library.FlotillaClient.connect({
+    endpoints: SEEDS.slice(0, 1),
+    transports: [newTransport()],
+  });
+  await expect(client.get('key/1', { consistency: 'stale', timeoutMs: 3_000 })).rejects.toThrow('level 11');
   expect(node.status().clusterLevel).toBe(2);
 });
 

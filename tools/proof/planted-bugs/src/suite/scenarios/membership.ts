@@ -1,5 +1,5 @@
 import type { SimulatedNode } from '@flotilla/simulator';
-import { expect, hasLearner, hasUnapplied, idOf, isLogWrite, statusOf } from './scenario-run.js';
+import { expect, hasLearner, hasUnapplied, idOf, isLogWrite, progressOf, statusOf } from './scenario-run.js';
 import type { Scenario, Scenarios } from './scenario.js';
 
 const FOUR_COMPUTERS: Pick<Scenario, 'nodes' | 'config'> = { nodes: 4, config: { replicationFactor: 3 } };
@@ -83,13 +83,19 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
       await run.expectWithin(15_000, () => hasLearner(leader, joining), 'the joining node was not added to the group');
       run.releaseDisks();
       // Its earlier groups are in the catalog by then, and it has not been asked yet to open the new one.
-      await run.wait(45);
+      await run.wait(30);
       run.hangDisk(joining, ({ path }) => path.includes('catalog'));
       await run.wait(8_000);
+      const isVoter = statusOf(leader)?.members.includes(idOf(joining)) === true;
       joining.powerCut('none');
       run.releaseDisks();
       await run.wait(1_000);
+      // The others would heal a lost replica, and so hide the loss.
+      run.cutOff(joining);
       await joining.start();
+      await run.wait(2_000);
+      expect(!isVoter || progressOf(joining, 'lastIndex') > 0, 'a voter has lost its log in a power cut');
+      run.rejoin(joining);
       await run.wait(5_000);
     },
   },

@@ -1,6 +1,6 @@
 // A cursor of `list` or `find` is a letter for the order, and the last key. So it holds through splits, restores and
-// any pause. Release 0.7 gave a small letter. With a capital, the key of `list` is then in its listed form, and that of `find`
-// is followed by the moment of the search's first page.
+// any pause. With a capital letter, the key of `list` is in its listed form, and that of `find` is followed by the
+// moment of the search's first page. Release 0.7 gave a small letter.
 import { compare, fromBase64Url, toBase64Url } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { decodeCursor, encodeCursor, type GroupPosition, type Listing } from '@flotilla/protocol/internal';

@@ -84,7 +84,7 @@ function countRefusal(splits: readonly Split[], known: number): FlotillaError | 
     return notReady('this replica has not applied the last split of its group yet');
   }
   return new FlotillaError('WrongOwner', {
-    message: `a part of the range was split off into group ${missed.child}; nothing was done. A client of release 0.1 must be upgraded to follow`,
+    message: `a part of the range was split off into group ${missed.child}; nothing was done`,
     details: { vshard: missed.vshards[0] ?? 0, hint: missed.child },
   });
 }

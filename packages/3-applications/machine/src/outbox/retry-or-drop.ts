@@ -19,7 +19,7 @@ interface EditParts extends CodeOfWork {
 
 /**
  * Reads a call with the question `work`. Its function returns whether the item was found. A forced retry leaves
- * out a timer whose whole command is missing. Release 0.10 ignores `force`, so the work goes on waiting there.
+ * out a timer whose whole command is missing.
  *
  * @throws {FlotillaError} InvalidArgument
  */

@@ -11,7 +11,7 @@ import { upPartOf } from './up-part.js';
 /** Release 0.8 takes both forms of "edited" for its own mark. */
 const MARK = /^[ \t]*--\s*flotilla:\s*(edited|reverted)\b(.*)$/gim;
 const ID = /\b[0-9a-f]{12}\b/g;
-/** Begins each row that this release writes into a history, with the name as JSON. To release 0.8 it is a comment. */
+/** Begins each row that this release writes into a history, with the name as JSON.  */
 const HEADER = /^-- flotilla: ran (".*")\n/;
 /** These do not tell two changes of the schema apart. */
 const FILLERS: ReadonlySet<string> = new Set(['if', 'not', 'exists', 'unique', 'column', 'main', '.']);

@@ -5,7 +5,7 @@ export const COMMAND_VERSION = 1;
  * the others apply. It must not receive such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
-/** Each command is logged in the lowest version that has all its parts. A version is the cluster level that brought it. */
+/** A command has the lowest version that has all its parts. A version is the cluster level that brought it. */
 export const LEVEL_3_COMMAND_VERSION = 3;
 export const LEVEL_4_COMMAND_VERSION = 4;
 export const LEVEL_8_COMMAND_VERSION = 8;

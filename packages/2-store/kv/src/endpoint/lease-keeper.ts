@@ -43,8 +43,8 @@ interface LedGroup {
 }
 
 /**
- * Proposes the checkpoints and expiries of leases in the groups that this node leads; the log decides. In all its groups
- * it counts the time since the last checkpoint, in case it leads them next.
+ * Proposes the checkpoints and expiries of leases in the groups that this node leads; the log decides. In all its
+ * groups it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
   readonly #context: EndpointContext;

@@ -5,7 +5,8 @@ import type { Catalog } from '@flotilla/storage';
  * What the groups of a data folder are. One kind of state machine would misread the log of another.
  *
  * - `databases`: stores with files beside them. Any program with stores can open it, and keeps the files.
- * - `tenants`: the same, as releases up to 0.11 made it. It needs the database `default`, until it becomes one of `databases`.
+ * - `tenants`: the same, as releases up to 0.11 made it. It needs the database `default`, until it becomes one
+ *   of `databases`.
  */
 export type FolderKind = 'stores' | 'bytes' | 'tenants' | 'databases';
 

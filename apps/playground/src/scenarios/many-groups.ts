@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ClusterState, groupsLedBy, leaderOf } from '@flotilla/console/run/cluster-state';
 import { vshardOfKey } from '@flotilla/routing';
 import { keysOf, replicas, servers } from './focus.js';

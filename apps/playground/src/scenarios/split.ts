@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ClusterState, leaderOf } from '@flotilla/console/run/cluster-state';
 import { ACTION_STEP_MS } from '@flotilla/console/run/run-plan';
 import { vshardOfKey } from '@flotilla/routing';

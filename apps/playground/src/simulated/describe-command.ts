@@ -3,7 +3,6 @@ import { decodeNextGeneration, decodeResultErasure, decodeSplitCommand } from '@
 import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
 import { decodeCommand } from '@flotilla/protocol/internal';
 import {
-  asConfChangeV2,
   type ConfChangeSingle,
   ConfChangeType,
   decodeConfChange,
@@ -11,7 +10,8 @@ import {
   type Entry,
   EntryType,
 } from '@flotilla/raft-core';
-import { decodeSessionEnvelope } from '@flotilla/wire';
+import { asConfChangeV2 } from '@flotilla/raft-core/internal';
+import { decodeSessionEnvelope } from '@flotilla/wire/internal';
 
 /** Describes an entry in the log of a data group. */
 export function loggedEntry(entry: Entry, nameOf: (nodeId: number) => string): LoggedEntry {

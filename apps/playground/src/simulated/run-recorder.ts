@@ -2,7 +2,8 @@ import { linkKey } from '@flotilla/console/run/cluster-state';
 import type { MessageKind, ReplicaFacts, Role, RunEvent } from '@flotilla/console/run/run-event';
 import type { LinkState } from '@flotilla/console/run/run-plan';
 import { type Message, MessageType, Role as CoreRole, type TraceEvent, TraceKind } from '@flotilla/raft-core';
-import { type Observation, ObservedCluster, type ObservedReplica, type Observer } from '@flotilla/simulator';
+import type { Observation, ObservedReplica, Observer } from '@flotilla/simulator';
+import { ObservedCluster } from '@flotilla/simulator/internal';
 import { loggedEntry } from './describe-command.js';
 
 const ROLES: Readonly<Record<CoreRole, Role>> = {

@@ -4,8 +4,8 @@ import type { CallOutcome, ClientCall, RunEvent } from '@flotilla/console/run/ru
 import type { Action, LinkState, RunSetup, TimedAction, Variant } from '@flotilla/console/run/run-plan';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { SimulatedCluster, Story } from '@flotilla/simulator';
-import { kvApplication } from '@flotilla/simulator/internal';
+import { SimulatedCluster } from '@flotilla/simulator';
+import { kvApplication, Story } from '@flotilla/simulator/internal';
 import { addressOf } from '@flotilla/testing/internal';
 import { callClient } from '../run/call-client.js';
 import { RunRecorder } from './run-recorder.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ClusterState, leaderOf } from '@flotilla/console/run/cluster-state';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import type { VNode } from 'preact';

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { ByteWriter, utf8Encode } from '@flotilla/bytes';
+import { ByteWriter, utf8Encode } from '@flotilla/bytes/internal';
 import { ClusterRecovery } from '@flotilla/cluster/internal';
 import type { KvStore } from '@flotilla/kv';
 import { BackupWriter } from '@flotilla/kv/internal/backup';

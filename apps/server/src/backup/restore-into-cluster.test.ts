@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { FlotillaClient } from '@flotilla/client';
 import { backupStream } from '@flotilla/client/internal/backup';
 import { notReady } from '@flotilla/errors/internal';

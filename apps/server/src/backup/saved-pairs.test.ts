@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ByteWriter, utf8Encode } from '@flotilla/bytes';
+import { ByteWriter, utf8Encode } from '@flotilla/bytes/internal';
 import { temporaryFolder } from '@flotilla/fleet';
 import { BackupWriter } from '@flotilla/kv/internal/backup';
 import { writeStoredPair } from '@flotilla/protocol/internal';

@@ -1,5 +1,11 @@
-import { type AdminOptions, FlotillaAdmin, FlotillaClient, type Keyspace, type NodeAnswer } from '@flotilla/client';
-import { inScope } from '@flotilla/client/internal';
+import {
+  type AdminOptions,
+  FlotillaAdmin,
+  FlotillaClient,
+  inScope,
+  type Keyspace,
+  type NodeAnswer,
+} from '@flotilla/client/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   bundleTransport,

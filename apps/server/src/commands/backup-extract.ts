@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { printable } from '@flotilla/node/internal';
 import { type ChosenPoint, TenantBackup } from '@flotilla/node/internal/server';

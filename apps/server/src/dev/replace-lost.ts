@@ -1,4 +1,4 @@
-import { FlotillaAdmin, type NodeAnswer } from '@flotilla/client';
+import { FlotillaAdmin, type NodeAnswer } from '@flotilla/client/internal';
 import { votersWithoutAddress } from '@flotilla/node/internal/health';
 import { transportsOf } from '@flotilla/node/internal/transports';
 import { systemRuntime } from '@flotilla/runtime/system';

@@ -44,7 +44,7 @@ export interface Load {
   readonly keys: number;
   /** In memory. */
   readonly bytes: number;
-  /** The size of the files of tenants.  Null if no member has told it. */
+  /** The size of the files of tenants. Null if no member has told it. */
   readonly fileBytes: number | null;
 }
 

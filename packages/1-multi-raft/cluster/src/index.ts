@@ -12,7 +12,6 @@ export {
   CLUSTER_SETTINGS,
   type ClusterNodeConfig,
   type CompactionConfig,
-  DEFAULT_CLUSTER_CONFIG,
   type JoinRetryConfig,
 } from './control-plane/config/cluster-config.js';
 export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './control-plane/events/cluster-event.js';
@@ -63,7 +62,7 @@ export type { ConfigSetting, ConfigSettingKind, ConfigSettings, SettingsFor } fr
 export { DurationHistogram } from './host/raft-loop/duration-histogram.js';
 export { RaftNode, type RaftNodeOptions, type RaftNodeStatus, type Submitted } from './standalone/raft-node.js';
 export type { CallOptions } from './host/session/retries.js';
-export { SessionExpiry, type SessionExpiryOptions } from './host/session/session-expiry.js';
+export type { SessionExpiryOptions } from './host/session/session-expiry.js';
 export { decodeSessionResult } from './host/session/session-result.js';
 export { SessionStateMachine } from './host/session/session-state-machine.js';
 export type { SessionLimits } from './host/session/session-table.js';

@@ -1,7 +1,12 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { SERVERS_MAX } from './control-plane/bootstrap/node-limits.js';
 export { markSharedDisk } from './control-plane/bootstrap/shared-disk.js';
-export { checkClusterConfig, GROUPS_MAX, HEARTBEATS_PER_ELECTION_MIN } from './control-plane/config/cluster-config.js';
+export {
+  checkClusterConfig,
+  DEFAULT_CLUSTER_CONFIG,
+  GROUPS_MAX,
+  HEARTBEATS_PER_ELECTION_MIN,
+} from './control-plane/config/cluster-config.js';
 export { WALL_CLOCK } from './control-plane/control/wall-clock-request.js';
 export { damageEvent } from './control-plane/events/damage-event.js';
 export { LIFECYCLE_PHASES, oneHot } from './control-plane/events/lifecycle.js';
@@ -78,5 +83,6 @@ export { decodeResultErasure, encodeResultErasure } from './host/session/result-
 export { Semaphore } from './host/async/task-queues.js';
 export { gateRefusal } from './control-plane/metadata/serving-gate.js';
 export type { ProgramNeeds } from './control-plane/node/program-needs.js';
+export { SessionExpiry } from './host/session/session-expiry.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type Message, MessageType } from '@flotilla/raft-core';
 import { expect, test } from 'vitest';
 import { RaftWorld } from './world/raft-world.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { expect, test, vi } from 'vitest';

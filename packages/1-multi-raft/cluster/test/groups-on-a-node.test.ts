@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { ConfChangeType, createMessage, MessageType } from '@flotilla/raft-core';
 import { decodeRaftBatch } from '@flotilla/wire';

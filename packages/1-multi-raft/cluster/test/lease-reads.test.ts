@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { decodeRaftBatch } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ReadLease, suspendAwareClock } from '../src/host/group/read-lease.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { RaftNode } from '../src/index.js';
 import { membersOf, RaftNodes } from './world/raft-nodes.js';

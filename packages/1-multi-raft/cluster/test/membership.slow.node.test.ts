@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 

@@ -1,5 +1,5 @@
 // How the groups of a MultiRaft grow, shrink and replace a node. standalone-mistakes.test.ts has the shared refusals.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { malformedFrame } from '@flotilla/errors/internal';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { PeerRequests } from '../src/host/peers/peer-requests.js';

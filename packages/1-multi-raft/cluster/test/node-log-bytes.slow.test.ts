@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { nodeLogBounds } from '../src/host/snapshot/snapshot-options.js';
 import { DEFAULT_SNAPSHOT_POLICY, sharedPolicy, type SnapshotPolicy } from '../src/host/snapshot/snapshot-policy.js';

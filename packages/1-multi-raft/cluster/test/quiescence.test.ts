@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { ConfChangeType, createMessage, MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { RaftWorld, type RaftWorldOptions } from './world/raft-world.js';

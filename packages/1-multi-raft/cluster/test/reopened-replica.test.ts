@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import type { MetadataState } from '../src/control-plane/metadata/metadata-state.js';
 import type { MoveDispatcher } from '../src/control-plane/rebalancer/rebalancer-parts.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ConfChange, ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from '@flotilla/raft-core';
 import { expect, test } from 'vitest';
 import { RaftWorld } from './world/raft-world.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { openStorage } from '@flotilla/storage';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { SessionStateMachine } from '../src/index.js';

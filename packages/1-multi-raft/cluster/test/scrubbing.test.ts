@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { delay } from '@flotilla/runtime';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { openStorage } from '@flotilla/storage';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';

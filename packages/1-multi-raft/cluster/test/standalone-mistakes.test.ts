@@ -1,5 +1,5 @@
 // RaftNode and MultiRaft refuse the same mistakes.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { openStorage } from '@flotilla/storage';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MultiRaftNodes } from './world/multi-raft-nodes.js';

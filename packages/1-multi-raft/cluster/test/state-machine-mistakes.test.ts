@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { afterEach, expect, test, vi } from 'vitest';
 import { membersOf, RaftNodes } from './world/raft-nodes.js';
 import { RecordingMachine } from './world/recording-machine.js';

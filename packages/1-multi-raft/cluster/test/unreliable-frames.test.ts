@@ -1,6 +1,6 @@
 // The simulator checks Raft's invariants over real transports. This test adds what it cannot cause: single frames that
 // are lost, duplicated or reordered on a live connection, and forced elections.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { Prng } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';

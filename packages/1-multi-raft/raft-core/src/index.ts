@@ -3,14 +3,7 @@
  *
  * @module
  */
-export {
-  asConfChangeV2,
-  decodeConfChange,
-  decodeConfChangeV2,
-  encodeConfChange,
-  encodeConfChangeV2,
-  type MalformedConfChange,
-} from './conf-change/codec.js';
+export { decodeConfChange, decodeConfChangeV2, type MalformedConfChange } from './conf-change/codec.js';
 export {
   type ConfChange,
   type ConfChangeSingle,
@@ -22,12 +15,11 @@ export type { ConfChangeError } from './conf-change/changer.js';
 export type { Configuration } from './conf-change/configuration.js';
 export { RaftInvariantError } from './invariant.js';
 export { type Entry, EntryType } from './log/entry.js';
-export { EMPTY_HARD_STATE, EMPTY_SNAPSHOT, MemoryStorage } from './log/memory-storage.js';
+export { MemoryStorage } from './log/memory-storage.js';
 export type { ConfState, Snapshot } from './log/snapshot.js';
 export type { HardState, Storage } from './log/storage.js';
-export { createMessage, isLocalType } from './message/create.js';
+export { createMessage } from './message/create.js';
 export { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, type Message, MessageType, NO_NODE } from './message/message.js';
-export { validateMessage } from './message/validate.js';
 export type { RawNodeConfig, ReadOnlyOption } from './raw-node/config.js';
 export type * from './raw-node/propose-result.js';
 export type { BootstrapPeer } from './raw-node/bootstrap.js';

@@ -5,13 +5,18 @@ import {
   ConfChangeType,
   decodeConfChange,
   decodeConfChangeV2,
-  encodeConfChange,
-  encodeConfChangeV2,
   type ConfChangeSingle,
   type Configuration,
   type ProgressStatus,
 } from '../src/index.js';
-import { type ChangedConfiguration, Changer, type ChangeResult, ProgressTracker } from '../src/internal.js';
+import {
+  type ChangedConfiguration,
+  Changer,
+  type ChangeResult,
+  encodeConfChange,
+  encodeConfChangeV2,
+  ProgressTracker,
+} from '../src/internal.js';
 
 const nodeId = fc.integer({ min: 1, max: 6 });
 const change = fc.record<ConfChangeSingle>({

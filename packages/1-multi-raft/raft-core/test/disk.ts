@@ -1,13 +1,5 @@
-import {
-  EMPTY_HARD_STATE,
-  EMPTY_SNAPSHOT,
-  type ConfState,
-  type Entry,
-  type HardState,
-  type Snapshot,
-  type Storage,
-} from '../src/index.js';
-import { countWithin } from '../src/internal.js';
+import type { ConfState, Entry, HardState, Snapshot, Storage } from '../src/index.js';
+import { countWithin, EMPTY_HARD_STATE, EMPTY_SNAPSHOT } from '../src/internal.js';
 
 /** What a disk holds at one moment. Never changed: each write makes a new one. */
 export interface DiskImage {

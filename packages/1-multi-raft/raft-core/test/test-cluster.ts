@@ -1,5 +1,4 @@
 import {
-  asConfChangeV2,
   decodeConfChange,
   decodeConfChangeV2,
   EntryType,
@@ -22,7 +21,7 @@ import {
   type StepResult,
   type TraceEvent,
 } from '../src/index.js';
-import { EMPTY_CONFIGURATION } from '../src/internal.js';
+import { asConfChangeV2, EMPTY_CONFIGURATION } from '../src/internal.js';
 import { Disk } from './disk.js';
 
 /** Options of all nodes of a cluster, or of one of them. */

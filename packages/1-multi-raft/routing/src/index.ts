@@ -5,12 +5,7 @@
  */
 export { type InitialPlacementOptions, initialRoutingTable } from './placement/initial-placement.js';
 export { type JoinPlanInput, type JoinStep, planJoin } from './placement/join-placement.js';
-export {
-  type LeaderBalanceOptions,
-  type LeaderTransfer,
-  type LedGroup,
-  planLeaderTransfers,
-} from './placement/leader-balance.js';
+export type { LeaderBalanceOptions, LeaderTransfer, LedGroup } from './placement/leader-balance.js';
 export {
   type MembershipPlanInput,
   type MembershipStep,
@@ -19,11 +14,9 @@ export {
 } from './placement/membership-plan.js';
 export type { ReplicaTrouble } from './placement/group-progress.js';
 export type { Footprint, NodeMemory, QuotaUse } from './placement/memory-ledger.js';
-export { placementObstacles } from './placement/placement-obstacles.js';
 export type { PlacementInput } from './placement/placement-rule.js';
 export type { ReplicaMove } from './placement/replica-move.js';
 export type { MoveReason, PlannedMove, ReplicaPlanInput } from './placement/planned-move.js';
-export { planReplicaMoves } from './placement/replica-plan.js';
 export { type LeaderHint, LeaderHints } from './routing-table/leader-hints.js';
 export {
   groupOfVshard,
@@ -33,7 +26,7 @@ export {
 } from './routing-table/routing-table.js';
 export type { KeyspaceMove, KeyspaceRange } from './split/keyspace-moves.js';
 export type { Split } from './split/splits.js';
-export { SplitHistory } from './split/split-history.js';
-export { type Admission, type AdmissionRequest, decideAdmission } from './topology/admission.js';
+export type { SplitHistory } from './split/split-history.js';
+export type { Admission, AdmissionRequest } from './topology/admission.js';
 export type { ClusterTopology, NodeInfo, NodeState, WireVersionRange } from './topology/topology.js';
 export { VSHARD_COUNT, vshardOfKey } from './vshard/vshard.js';

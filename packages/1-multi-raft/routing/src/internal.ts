@@ -42,9 +42,20 @@ export {
 } from './placement/load-exchange.js';
 export { targetAfterStep } from './placement/membership-plan.js';
 export { DISK_QUOTA, FILL, isShortOfMemory } from './placement/memory-ledger.js';
-export { blockedRemovals, fittingGroups, membersWithoutSpace } from './placement/placement-obstacles.js';
+export {
+  blockedRemovals,
+  fittingGroups,
+  membersWithoutSpace,
+  placementObstacles,
+} from './placement/placement-obstacles.js';
 export { type GroupTarget, targetsAfter } from './placement/replica-move.js';
-export { planReplicaLoad, type PlanScope, type ReplicaLoadPlanInput, ReplicaPlan } from './placement/replica-plan.js';
+export {
+  planReplicaLoad,
+  planReplicaMoves,
+  type PlanScope,
+  type ReplicaLoadPlanInput,
+  ReplicaPlan,
+} from './placement/replica-plan.js';
 export { hasSpareHome, planMetadataRefill, planMigration, planReplicaCount } from './placement/requested-plans.js';
 export {
   createRoutingTable,
@@ -60,7 +71,7 @@ export {
   withVshardMoved,
 } from './routing-table/routing-table.js';
 export { groupAfterMoves, holdsKeyspace, KEYSPACE_MOVES, KEYSPACE_RANGE, withMove } from './split/keyspace-moves.js';
-export { NO_SPLITS, readSplit, SPLIT, writeSplit } from './split/split-history.js';
+export { NO_SPLITS, readSplit, SPLIT, SplitHistory, writeSplit } from './split/split-history.js';
 export {
   childrenOf,
   leavingHalf,
@@ -84,5 +95,7 @@ export {
 export { uniformVshardMap } from './vshard/vshard.js';
 export { isSpiffeId, SPIFFE_ID_BYTES_MAX } from './topology/spiffe-id.js';
 export { CORDON_DURATION } from './topology/cordon-duration.js';
+export { decideAdmission } from './topology/admission.js';
+export { planLeaderTransfers } from './placement/leader-balance.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { microtask, type Runtime } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, transportClosed } from '@flotilla/transport/internal/multiplex';

@@ -2,9 +2,13 @@ import { fromHex, toHex } from '@flotilla/bytes/internal';
 import type { Message, MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import {
+  decodeControlPush,
   decodeHello,
+  decodeHostHeartbeat,
   decodeRaftBatch,
   decodeSessionEnvelope,
+  decodeSnapshotStreamAnswer,
+  decodeSnapshotStreamHeader,
   encodeControlPush,
   encodeHello,
   encodeHostHeartbeat,
@@ -12,12 +16,6 @@ import {
   encodeSnapshotStreamAnswer,
   encodeSnapshotStreamHeader,
   RaftBatchEncoder,
-} from './index.js';
-import {
-  decodeControlPush,
-  decodeHostHeartbeat,
-  decodeSnapshotStreamAnswer,
-  decodeSnapshotStreamHeader,
 } from './internal.js';
 import { GOLDEN_V1 } from './testdata/golden-v1.js';
 

@@ -4,25 +4,14 @@
  * @module
  */
 export { type VersionRange, WIRE_VERSIONS } from './format-constants.js';
-export { type ControlPush, encodeControlPush } from './frame/control-push.js';
-export { encodeOpaqueFrame, frameKind, FrameKind } from './frame/frame-kind.js';
-export { encodeHostHeartbeat, type HostHeartbeat } from './frame/host-heartbeat.js';
-export {
-  decodeHello,
-  decodeRefusal,
-  encodeHello,
-  encodeRefusal,
-  type Hello,
-  negotiateVersion,
-  type Role,
-} from './hello/hello.js';
+export type { ControlPush } from './frame/control-push.js';
+export type { HostHeartbeat } from './frame/host-heartbeat.js';
+export type { Hello, Role } from './hello/hello.js';
 export { decodeRaftBatch, type RaftBatch } from './raft-batch/raft-batch-decoder.js';
 export { RaftBatchEncoder, type RaftBatchEncoderOptions } from './raft-batch/raft-batch-encoder.js';
-export { readConfState, writeConfState } from './raft-message/conf-state-codec.js';
 export { decodeRaftMessage, encodeRaftMessage } from './raft-message/single-message.js';
 export {
   type BareCommand,
-  decodeSessionEnvelope,
   encodeSessionEnvelope,
   type ExpiredSession,
   type ExpireSessions,
@@ -30,12 +19,7 @@ export {
   type SessionCommand,
   type SessionEnvelope,
 } from './session-envelope/session-envelope.js';
-export {
-  encodeSnapshotStreamAnswer,
-  encodeSnapshotStreamHeader,
-  type SnapshotStreamAnswer,
-  type SnapshotStreamHeader,
-} from './snapshot-stream/snapshot-stream.js';
+export type { SnapshotStreamAnswer, SnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';
 export type {
   GroupReport,
   MoveReport,

@@ -7,16 +7,16 @@ export type {
   NodeReport,
   TokensAdmin,
 } from './admin/admin-api.js';
-export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
+export type { AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
 export type { GroupReport, MoveReport, OtherGroupReport, PeerReport, TrailingVoterReport } from '@flotilla/wire';
 export type { KeyValueClient } from './client-api.js';
-export { type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
+export type { ClientLimits, ClientOptions } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';
 export type { BytesLike } from './data/arguments.js';
 export type { ClusterLayout, ExportOptions, GroupPage, GroupReplica } from './data/group-export.js';
 export type { JsonEntry, JsonView } from './data/json-view.js';
 export type { KeySelector } from './data/key-selector.js';
-export { type Bytes, KeyValuePair } from './data/key-value-pair.js';
+export type { Bytes, KeyValuePair } from './data/key-value-pair.js';
 export type {
   CallOptions,
   CompactTarget,
@@ -35,7 +35,7 @@ export type {
 } from './data/requests.js';
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
 export type { StandardSchema } from './data/standard-schema.js';
-export { compare, exists, missing, op, TxnBuilder, unchanged } from './data/txn-builder.js';
+export { compare, exists, missing, op, type TxnBuilder, unchanged } from './data/txn-builder.js';
 export type { UpdateOptions } from './data/update.js';
 export type { ExportCounts, ExportLinesOptions, ImportCounts, ImportLinesOptions } from './json-lines/lines-api.js';
 export type { ImportSource } from './json-lines/read-source.js';

@@ -1,7 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { callerOf } from './admin/flotilla-admin.js';
+export { callerOf, FlotillaAdmin } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
-export { CLIENT_OPTION_NAMES } from './client-options.js';
+export { CLIENT_OPTION_NAMES, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export type { CallGate } from './core/call-gate.js';
 export { readMerged } from './data/group-reads.js';
 export { lendClient, type LentClient } from './flotilla-client.js';
@@ -19,7 +19,7 @@ export { requireNotDropped } from './keyspace/directory.js';
 export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';
 export { borrowLock, describeLock, handOverLock, holderOf } from './lock/borrowed-lock.js';
 export { rangeOf } from './data/key-selector.js';
-export { textField } from './data/key-value-pair.js';
+export { KeyValuePair, textField } from './data/key-value-pair.js';
 export { LockKeys } from './lock/lock-keys.js';
 export { readLockNames } from './lock/queue-readers.js';
 export { linkedAbort, untilAborted, pause } from './request/long-calls.js';
@@ -36,5 +36,6 @@ export type { TokenSource } from './client-options.js';
 export type { NumberLike } from './data/results.js';
 export type { Change } from './data/update.js';
 export type { LockCallback } from './lock/lock-api.js';
+export { TxnBuilder } from './data/txn-builder.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

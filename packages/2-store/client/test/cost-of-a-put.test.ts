@@ -1,5 +1,5 @@
 // What one put costs, counted in virtual time, and what the savings must not cost.
-import { ALL_KEYS } from '@flotilla/protocol';
+import { ALL_KEYS } from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { RawClient } from '../../kv/test/raw-client.js';
 import { RealCluster } from './real-cluster.js';

@@ -1,5 +1,4 @@
 import type { RangeAnswer, RangeOperation } from '@flotilla/protocol';
-import { levelCapabilities, SERVING_LEVEL } from '@flotilla/wire/internal';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import {
   type ClientMessage,
@@ -25,7 +24,14 @@ import { type ClusterTopology, createRoutingTable, uniformVshardMap, vshardOfKey
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, Transport } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';
-import { decodeHello, decodeRefusal, encodeHello, encodeRefusal } from '@flotilla/wire';
+import {
+  decodeHello,
+  decodeRefusal,
+  encodeHello,
+  encodeRefusal,
+  levelCapabilities,
+  SERVING_LEVEL,
+} from '@flotilla/wire/internal';
 import { type ClientOptions, FlotillaClient } from '../src/index.js';
 import { FakeGroup } from './fake-group.js';
 

@@ -1,4 +1,4 @@
-import { compare, toHex } from '@flotilla/bytes';
+import { compare, toHex } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import type {
   Command,
@@ -10,7 +10,7 @@ import type {
   RangeOperation,
 } from '@flotilla/protocol';
 import { decodeCommand, encodeAnswer, encodeErrorAnswer } from '@flotilla/protocol/internal';
-import { decodeSessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope } from '@flotilla/wire/internal';
 
 interface Session {
   acknowledged: number;

@@ -2,7 +2,7 @@ import { ClusterRecovery } from '@flotilla/cluster/internal';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import { uniformDelay } from '@flotilla/transport/memory';
 import { KvWorld, type KvWorldNode, type KvWorldOptions } from '../../kv/test/kv-world.js';
-import { type ClientOptions, FlotillaAdmin, FlotillaClient } from '../src/index.js';
+import { type ClientOptions, FlotillaAdmin, FlotillaClient } from '../src/internal.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
 

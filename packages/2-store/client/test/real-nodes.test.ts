@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { RealCluster } from './real-cluster.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';

@@ -1,4 +1,4 @@
-import { utf8Encode, toHex } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import type { Grant, SubjectLimits } from '@flotilla/protocol';
 import { DEFAULT_SUBJECT_LIMITS, type VerifiedToken } from '@flotilla/protocol/internal';

@@ -1,10 +1,16 @@
 import type { ClusterView, LinkRequest, NodeLink } from '@flotilla/client/internal';
 import { aborted, FlotillaError, type Outcome } from '@flotilla/errors/internal';
 import type { Requester } from '@flotilla/kv/internal/endpoint';
-import { type ClientFrameWriter, encodeCommand } from '@flotilla/protocol';
-import { decodeCommand, type ProposeMessage, type ReadMessage, refusalOf } from '@flotilla/protocol/internal';
+import {
+  type ClientFrameWriter,
+  decodeCommand,
+  encodeCommand,
+  type ProposeMessage,
+  type ReadMessage,
+  refusalOf,
+} from '@flotilla/protocol/internal';
 import type { Timer } from '@flotilla/runtime';
-import { decodeSessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope } from '@flotilla/wire/internal';
 import { type Hop, hopFailed, learnFrom, linkFor } from './hop.js';
 
 /** The memory of a request, beside its bytes. */

@@ -1,4 +1,4 @@
-import { ByteWriter, toHex } from '@flotilla/bytes';
+import { ByteWriter, toHex } from '@flotilla/bytes/internal';
 import type { ClusterView, LinkWatch, NodeLink, WatchReply } from '@flotilla/client/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { type WatchEvent, type WatchMessage, withoutMachines, writeWatchEvent } from '@flotilla/protocol/internal';

@@ -1,4 +1,4 @@
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
 import type { KvNodeOptions } from '@flotilla/kv/endpoint';
 import { DEFAULT_SUBJECT_LIMITS, type Grant, type VerifiedToken } from '@flotilla/protocol/internal';

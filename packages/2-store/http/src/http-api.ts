@@ -1,4 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes/internal';
 import { coreOf, type FlotillaClient } from '@flotilla/client/internal';
 import { checkOptionNames, checkOptions, FUNCTION, LIST, oneOf, type Rules } from '@flotilla/errors/internal';
 import { type AccessSources, EndpointAccess } from '@flotilla/kv/internal/endpoint';

@@ -1,4 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { digestOf, type IdempotencyKeys, KeyedRequest, type KeyRecord } from '@flotilla/idempotency/internal';

@@ -1,4 +1,4 @@
-import { concat, toHex, utf8Encode } from '@flotilla/bytes';
+import { concat, toHex, utf8Encode } from '@flotilla/bytes/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { sha256 } from '@noble/hashes/sha2.js';
 

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { type BasicCalls, type Caller, keyDestination } from '@flotilla/client/internal';
-import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol';
+import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol/internal';
 
 /** How long a key is remembered after its first use, in ms. */
 export const REMEMBERED_MS = 600_000;

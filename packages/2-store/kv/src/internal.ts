@@ -15,3 +15,4 @@ export {
 } from './store/index-entries.js';
 export { type ImportStamp, importStampOf } from './store/import-stamps.js';
 export { heldSince, importedSince } from './store/replaced-heads.js';
+export { KvGroups } from './state-machine/kv-groups.js';

@@ -9,8 +9,8 @@ import { MomentPins } from '../src/backup/moment-pins.js';
 import { DEFAULT_ENDPOINT_LIMITS } from '../src/endpoint/endpoint-context.js';
 import { withDefaults } from '../src/endpoint/endpoint-node.js';
 import { GroupExports } from '../src/endpoint/group-exports.js';
-import { KvGroups, type KvStateMachine, type KvStore } from '../src/index.js';
-import { SKIPPED_REVISIONS } from '../src/internal.js';
+import type { KvStateMachine, KvStore } from '../src/index.js';
+import { KvGroups, SKIPPED_REVISIONS } from '../src/internal.js';
 import { anyCommand } from '../../protocol/test/arbitraries.js';
 import { FakeNode } from './fake-node.js';
 

@@ -1,4 +1,4 @@
-import { putOperation } from '@flotilla/protocol';
+import { putOperation } from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { KEY, LeaseWorld, TTL_MS } from './lease-world.js';
 

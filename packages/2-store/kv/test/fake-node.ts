@@ -11,7 +11,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { createRoutingTable, EMPTY_TOPOLOGY, type RoutingTable, uniformVshardMap } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
-import { decodeSessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope } from '@flotilla/wire/internal';
 import type { EndpointNode } from '../src/endpoint.js';
 import type { KvGroups } from '../src/index.js';
 

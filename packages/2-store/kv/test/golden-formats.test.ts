@@ -1,8 +1,15 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
-import { ByteWriter, toHex, utf8Encode } from '@flotilla/bytes';
-import { type Codec, decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
-import * as protocol from '@flotilla/protocol';
-import * as internal from '@flotilla/protocol/internal';
+import {
+  ByteWriter,
+  type Codec,
+  decode,
+  encode,
+  fromHex,
+  toHex,
+  utf8Decode,
+  utf8Encode,
+} from '@flotilla/bytes/internal';
+import * as protocol from '@flotilla/protocol/internal';
 import {
   decodeRoutingTable,
   EMPTY_ROUTING_TABLE,
@@ -22,21 +29,21 @@ const declared = <T>(codec: Codec<T>) =>
     (value: T) => encode(codec, value),
     (bytes) => decode(codec, bytes),
   );
-const wholeCommand = format(protocol.encodeCommand, internal.decodeCommand);
+const wholeCommand = format(protocol.encodeCommand, protocol.decodeCommand);
 const command = (operation: protocol.Command['operation'], hex: string) =>
   wholeCommand(operation.kind, { keyspace: 1, operation }, hex);
 const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
-  format(internal.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
-const clusterMap = format(internal.encodeClusterMap, protocol.decodeClusterMap);
-const exportRequest = declared(internal.EXPORT_REQUEST);
-const exportPage = format(internal.encodeExportPage, internal.decodeExportPage);
+  format(protocol.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
+const clusterMap = format(protocol.encodeClusterMap, protocol.decodeClusterMap);
+const exportRequest = declared(protocol.EXPORT_REQUEST);
+const exportPage = format(protocol.encodeExportPage, protocol.decodeExportPage);
 const storedPair = format(
-  (pair: internal.StoredPair) => {
+  (pair: protocol.StoredPair) => {
     const writer = new ByteWriter();
-    internal.writeStoredPair(writer, pair);
+    protocol.writeStoredPair(writer, pair);
     return writer.take();
   },
-  (bytes) => [...internal.readStoredPairs(bytes)][0]!,
+  (bytes) => [...protocol.readStoredPairs(bytes)][0]!,
 );
 const PAIR = {
   key: Uint8Array.of(7, 8),
@@ -47,12 +54,12 @@ const PAIR = {
   lease: 0,
 };
 const backupHead = format(
-  (value: internal.BackupHead) => encode(internal.HEAD, value),
-  (bytes) => decode(internal.HEAD, bytes),
+  (value: protocol.BackupHead) => encode(protocol.HEAD, value),
+  (bytes) => decode(protocol.HEAD, bytes),
 );
 const cursor = format(
-  (value: internal.Cursor) => utf8Encode(internal.encodeCursor(value)),
-  (bytes) => internal.decodeCursor(utf8Decode(bytes), 7),
+  (value: protocol.Cursor) => utf8Encode(protocol.encodeCursor(value)),
+  (bytes) => protocol.decodeCursor(utf8Decode(bytes), 7),
 );
 
 const key = Uint8Array.of(7, 8);
@@ -65,7 +72,7 @@ const lease = { lease: 7, ttlMs: 5_000, remainingMs: 300, keyCount: 1 };
 
 /** `hex` abbreviates long runs of one byte: `[01*1024]`. */
 const clientMessage = format(
-  (message: internal.ClientMessage) => {
+  (message: protocol.ClientMessage) => {
     const writer = new protocol.ClientFrameWriter();
     if (message.kind === 'read') writer.mergedRead(message.id, message.groups!, message.consistency, message.command);
     else if (message.kind === 'watch') writer.watch(message);
@@ -74,8 +81,8 @@ const clientMessage = format(
     return writer.take()!;
   },
   (bytes) => {
-    let read!: internal.ClientMessage;
-    internal.readClientFrame(bytes, (message) => (read = message));
+    let read!: protocol.ClientMessage;
+    protocol.readClientFrame(bytes, (message) => (read = message));
     return read;
   },
 );
@@ -123,8 +130,8 @@ const GOLDEN = [
     '0200010201000101008008[00*1024]01010205ac02',
   ),
   format(
-    (value: internal.Cursor) => utf8Encode(internal.encodeShortCursor(value)),
-    (bytes) => internal.decodeCursor(utf8Decode(bytes), 7),
+    (value: protocol.Cursor) => utf8Encode(protocol.encodeShortCursor(value)),
+    (bytes) => protocol.decodeCursor(utf8Decode(bytes), 7),
   )(
     'short cursor',
     { scope: 7, positions: [5, 5, 5, 3].map((revision, at) => ({ group: at + 1, revision })), after: undefined },
@@ -133,7 +140,7 @@ const GOLDEN = [
   command({ kind: 'compact', revision: 300 }, '010401ac02'),
   command({ kind: 'leaseGrant', lease: 7, ttlMs: 5_000 }, '020601078827'),
   command({ kind: 'leaseGrant', lease: 7, ttlMs: 5_001, isExact: true }, '030c01078927'),
-  command({ ...internal.deleteRangeOperation(protocol.ALL_KEYS), sparesReserved: true }, '0402010601000100'),
+  command({ ...protocol.deleteRangeOperation(protocol.ALL_KEYS), sparesReserved: true }, '0402010601000100'),
   wholeCommand(
     'checkpoint of keys',
     {
@@ -190,7 +197,7 @@ const GOLDEN = [
   ),
   wholeCommand(
     'keyspaceCreate',
-    { keyspace: internal.namedKeyspace(2, 1), operation: { kind: 'keyspaceCreate' } },
+    { keyspace: protocol.namedKeyspace(2, 1), operation: { kind: 'keyspaceCreate' } },
     '03118280c080808004',
   ),
   command({ kind: 'keyspaceDrop' }, '031201'),
@@ -225,7 +232,7 @@ const GOLDEN = [
     { ...map, clusterId: undefined, generations: [{ group: 1, generation: 300 }] },
     '02030085080100008008[00*1024]04010000000101020101ac02',
   ),
-  format(internal.encodeGreeting, internal.decodeGreeting)(
+  format(protocol.encodeGreeting, protocol.decodeGreeting)(
     'greeting',
     { relays: true, map: Uint8Array.of(7, 8) },
     '010708',
@@ -240,10 +247,10 @@ const GOLDEN = [
     '415163414141414241676b42416763494d4c77583341',
   ),
   cursor('cursor of a watch', { scope: 7, positions: [], after: undefined }, '415163414141414141416936644655'),
-  declared(internal.GROUP_END)('end of an exact group', 'exact', '01'),
-  declared(internal.GROUP_END)('end of a stale group', 'stale', '02'),
-  declared(internal.GROUP_END)('end of a group from older servers', 'older-servers', '03'),
-  declared(internal.GROUP_END)('end of a group without a moment', 'no-moment', '04'),
+  declared(protocol.GROUP_END)('end of an exact group', 'exact', '01'),
+  declared(protocol.GROUP_END)('end of a stale group', 'stale', '02'),
+  declared(protocol.GROUP_END)('end of a group from older servers', 'older-servers', '03'),
+  declared(protocol.GROUP_END)('end of a group without a moment', 'no-moment', '04'),
   declared(CHECK_GROUPS.question)('check for a backup', [{ group: 2, splits: 3 }], '010203'),
   declared(PAUSE_WRITES.question)('hold', { id: 7, limitMs: 300, groups: [{ group: 2, splits: 3 }] }, '07ac02010203'),
   declared(CONFIRM_MOMENT.question)('moment', { id: 7, groups: [{ group: 2, revision: 9, splits: 3 }] }, '0701020903'),
@@ -259,11 +266,11 @@ test.each(GOLDEN)('$name is written and read as in earlier releases', ({ value, 
 });
 
 test('the scope of a cursor is computed as in earlier releases', () => {
-  expect([internal.cursorScope(1, key, undefined), internal.cursorScope(1, key, key)]).toEqual([736140745, 883034174]);
+  expect([protocol.cursorScope(1, key, undefined), protocol.cursorScope(1, key, key)]).toEqual([736140745, 883034174]);
 });
 
 test('the preamble and the blocks of a backup are written as in earlier releases', () => {
-  const writer = new internal.BackupWriter();
+  const writer = new protocol.BackupWriter();
   const blocks = [writer.head(head).subarray(0, 21), writer.group(1, 300), writer.groupEnd(), writer.end()];
   expect(blocks.map(toHex)).toEqual([
     '464c4f544241434b020000001f38d2be011e040000',

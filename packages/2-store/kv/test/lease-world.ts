@@ -5,7 +5,7 @@ import {
   encodeCommand,
   putOperation,
   rangeOperation,
-} from '@flotilla/protocol';
+} from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { delay } from '@flotilla/runtime';
 import { KvWorld, type KvWorldNode } from './kv-world.js';

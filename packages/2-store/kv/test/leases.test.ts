@@ -1,4 +1,4 @@
-import { encodeCommand } from '@flotilla/protocol';
+import { encodeCommand } from '@flotilla/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import { KEY, LeaseWorld, TTL_MS } from './lease-world.js';
 import { RawClient } from './raw-client.js';

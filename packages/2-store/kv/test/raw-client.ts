@@ -1,17 +1,18 @@
 import { connectionClosed } from '@flotilla/errors/internal';
 import {
+  answerOf,
   ClientFrameWriter,
   type ClusterMap,
   type CommandAnswer,
   type Consistency,
   decodeAnswer,
   decodeClusterMap,
+  decodeReply,
   encodeMapRequest,
   readServerFrame,
   type ServerMessage,
   type WatchMessage,
-} from '@flotilla/protocol';
-import { answerOf, decodeReply } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { Connection } from '@flotilla/transport';
 import { ClientCapability, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire/internal';

@@ -188,7 +188,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** A cordon that ends by itself.  */
+  /** A cordon that ends by itself. */
   readonly membersCordonFor: Operation<{ node: number; durationMs: number }, void> = {
     action: 'cordoning a member for a time',
     role: 'admin',
@@ -285,7 +285,7 @@ export class AdminOperations {
     args: { id: ID, groups: GROUPS_AT_MOMENT },
   };
 
-  /** Records that a backup is complete, for the metric.  */
+  /** Records that a backup is complete, for the metric. */
   readonly backupRecord: Operation<object, void> = {
     action: 'recording a backup',
     role: 'read-only',

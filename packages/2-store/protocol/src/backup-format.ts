@@ -1,7 +1,8 @@
-import { concat, crc32c, utf8Encode } from '@flotilla/bytes';
 import {
   blob,
   type Codec,
+  concat,
+  crc32c,
   encode,
   hex,
   list,
@@ -13,6 +14,7 @@ import {
   u32,
   union,
   utf8,
+  utf8Encode,
   varint,
   withoutZeroRuns,
 } from '@flotilla/bytes/internal';

@@ -72,7 +72,7 @@ export class BackupWriter {
     return this.#block(BlockKind.GroupEnd, exactness && encode(GROUP_END, exactness));
   }
 
-  /** @param access - The token keys and revocations, as group 0 encodes them.  */
+  /** @param access - The token keys and revocations, as group 0 encodes them. */
   end(access?: Uint8Array): Uint8Array {
     return this.#block(BlockKind.End, access);
   }

@@ -9,7 +9,7 @@ import { traceHeadersOf, traceOf } from './trace-context.js';
 export interface Call {
   readonly name: string;
   readonly args: Uint8Array;
-  /** The caller's W3C trace context, from `traceOf`.  */
+  /** The caller's W3C trace context, from `traceOf`. */
   readonly trace?: string | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface Batch {
    *
    * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id.
    *
-   *  `index`: the signature of the index with the call's name. `found`: the query of an
+   * `index`: the signature of the index with the call's name. `found`: the query of an
    * instance that a listing has found, with no outcome if it no longer would. `migrate`: an operator's order to migrate
    * all instances of the group.
    *

@@ -33,7 +33,7 @@ export class ClientFrameWriter extends FrameWriter {
     this.writer.bytes(command);
   }
 
-  /** One read for many groups.  */
+  /** One read for many groups. */
   mergedRead(id: number, groups: readonly GroupRead[], consistency: Consistency, command: Uint8Array): void {
     this.begin(Code.CLIENT_MERGED_READ, id);
     GROUP_READS.write(this.writer, groups);

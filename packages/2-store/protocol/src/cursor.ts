@@ -17,7 +17,7 @@ import { KEY_BYTES_MAX } from './limits.js';
 import { type GroupPosition, readPackedPositions, writePackedPositions } from './packed-positions.js';
 
 const CURSOR_VERSION = 1;
-/** The cursor of a watch with packed positions.  */
+/** The cursor of a watch with packed positions. */
 const SHORT_VERSION = 2;
 
 /**

@@ -1,6 +1,6 @@
 // The keys of the indexes of typed machines (docs/internals/indexes.md). Each has a hash tag, and ends with a dot,
 // because a key of a machine that ends with a brace is the head of an instance.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import { encodeBounds, type IndexBounds } from './index-values.js';
 import { prefixEnd } from './key-range.js';

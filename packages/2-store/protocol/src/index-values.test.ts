@@ -1,4 +1,4 @@
-import { compare, utf8Encode } from '@flotilla/bytes';
+import { compare, utf8Encode } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { entriesPrefix, entriesRange, entryKeyOf } from './index-keys.js';

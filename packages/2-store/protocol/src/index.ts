@@ -12,12 +12,10 @@ export type {
   TakenPoint,
   VshardReport,
 } from './admin-reports.js';
-export { decodeAnswer } from './answer-codec.js';
 export { ClientFrameWriter } from './client-frame.js';
 export { type ClusterMap, decodeClusterMap, type GroupLeader } from './cluster-map.js';
-export { encodeCommand } from './command-codec.js';
 export type { ExportRequest } from './group-export.js';
-export { ALL_KEYS, type KeyRange } from './key-range.js';
+export type { KeyRange } from './key-range.js';
 export { keyspaceOfGroup } from './keyspace.js';
 export type {
   LeaseAnswer,
@@ -46,29 +44,27 @@ export type {
   WatchProgressMessage,
   WatchStartedMessage,
 } from './messages.js';
-export {
-  type Command,
-  type CommandAnswer,
-  type CompactAnswer,
-  type CompactOperation,
-  type Compare,
-  type CompareRelation,
-  type CompareTarget,
-  type DeleteRangeAnswer,
-  type DeleteRangeOperation,
-  type KeyValue,
-  type Operation,
-  type OperationAnswer,
-  type PutAnswer,
-  type PutOperation,
-  putOperation,
-  type RangeAnswer,
-  type RangeOperation,
-  rangeOperation,
-  type SortOrder,
-  type SortTarget,
-  type TxnAnswer,
-  type TxnOperation,
+export type {
+  Command,
+  CommandAnswer,
+  CompactAnswer,
+  CompactOperation,
+  Compare,
+  CompareRelation,
+  CompareTarget,
+  DeleteRangeAnswer,
+  DeleteRangeOperation,
+  KeyValue,
+  Operation,
+  OperationAnswer,
+  PutAnswer,
+  PutOperation,
+  RangeAnswer,
+  RangeOperation,
+  SortOrder,
+  SortTarget,
+  TxnAnswer,
+  TxnOperation,
 } from './operation.js';
 export { encodeMapRequest } from './request-lane.js';
 export type { Grant, MachineGrant, SubjectLimits } from './rights.js';

@@ -11,6 +11,7 @@ export {
   type TypesOf,
 } from './admin-request.js';
 export {
+  decodeAnswer,
   encodeAnswer,
   encodeErrorAnswer,
   errorOfAnswer,
@@ -59,6 +60,7 @@ export {
   commandVersion,
   decodeCommand,
   encodeClientCommand,
+  encodeCommand,
   encodeWith,
   isKnownVersion,
   unknownCommandVersion,
@@ -87,7 +89,16 @@ export {
   writeStoredPair,
 } from './group-export.js';
 export { CLOCK_ORIGINS, type ClockOrigin, type KeyCheckpointOperation } from './key-checkpoint.js';
-export { behind, isOpenEnd, keyAfter, prefixEnd, prefixRange, RANGE_END_OPEN, shownKey } from './key-range.js';
+export {
+  ALL_KEYS,
+  behind,
+  isOpenEnd,
+  keyAfter,
+  prefixEnd,
+  prefixRange,
+  RANGE_END_OPEN,
+  shownKey,
+} from './key-range.js';
 export {
   checkKeyspace,
   isKeyspace,
@@ -167,13 +178,15 @@ export {
   deleteRangeOperation,
   type Expiry,
   expiryOf,
+  type GroupOutcome,
   hasRange,
   type KeyspaceOperation,
   mayAddData,
   type NumberAnswer,
   type NumberOperation,
+  putOperation,
   type QueryOperation,
-  type GroupOutcome,
+  rangeOperation,
 } from './operation.js';
 export type { GroupPosition } from './packed-positions.js';
 export {

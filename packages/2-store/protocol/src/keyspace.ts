@@ -18,7 +18,7 @@ export function namedKeyspace(group: number, ordinal: number): number {
   return KEYSPACE_MAX + ordinal * GROUP_SPAN + group;
 }
 
-/** Whether an id is that of a named keyspace, or of their directory.  */
+/** Whether an id is that of a named keyspace, or of their directory. */
 export function isNamedKeyspace(keyspace: number): boolean {
   return keyspace >= KEYSPACE_MAX;
 }

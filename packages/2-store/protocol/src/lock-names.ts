@@ -1,4 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes/internal';
 import { SHARDED_KEYSPACE, toOneByteString } from './keyspace.js';
 import { RESERVED_PREFIX, reservedKindOf } from './reserved-keys.js';
 

@@ -16,7 +16,7 @@ export const MACHINE_NAME: Rule = {
 /** After the key of a head, it ends the keys that hold the state. Replies to other callers and timers come later. */
 export const STATE_END = '/q';
 
-/** Marks an instance whose state a client has put. Followers see it, since it is below `STATE_END`.  */
+/** Marks an instance whose state a client has put. Followers see it, since it is below `STATE_END`. */
 export const IMPORTED_SUFFIX = '/imported';
 
 /** After `mailboxOf`, they begin the keys of effects, of receipts, and of the holds of imports. */

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, SHARED_BYTES } from '@flotilla/bytes/internal';
-import type { FrameKind } from '@flotilla/wire';
+import type { FrameKind } from '@flotilla/wire/internal';
 import { malformedAsFrame } from './command-codec.js';
 
 /**

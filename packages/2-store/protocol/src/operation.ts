@@ -59,7 +59,7 @@ export interface RangeOperation extends KeyRange {
   readonly listing?: Listing;
 }
 
-/** Makes a range one of the reads behind `list` and `find`.  */
+/** Makes a range one of the reads behind `list` and `find`. */
 export interface Listing {
   /**
    * `instances`: one key for each instance, which sorts as its own key does; the range is of such keys. `entries`: the

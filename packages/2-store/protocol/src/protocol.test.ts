@@ -5,28 +5,26 @@ import { describe, expect, test } from 'vitest';
 import { anyCommand, anyRange } from '../test/arbitraries.js';
 import {
   type AdminRequest,
+  answerOf,
   ClientFrameWriter,
+  type ClientMessage,
   decodeAnswer,
   decodeClusterMap,
-  encodeCommand,
-  encodeMapRequest,
-  readServerFrame,
-  type ServerMessage,
-} from './index.js';
-import {
-  answerOf,
-  type ClientMessage,
   decodeCommand,
   decodeCursor,
   decodeJsonReply,
   decodeLaneRequest,
   encodeAdminRequest,
   encodeClusterMap,
+  encodeCommand,
   encodeCursor,
   encodeErrorReply,
   encodeJsonReply,
+  encodeMapRequest,
   readClientFrame,
+  readServerFrame,
   ServerFrameWriter,
+  type ServerMessage,
 } from './internal.js';
 
 const anyNumber = fc.nat(Number.MAX_SAFE_INTEGER);

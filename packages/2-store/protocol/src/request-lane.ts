@@ -31,7 +31,7 @@ export interface KeyedCall {
   readonly idempotencyKey: string;
   readonly headKey: string;
   readonly call: Call;
-  /** For a tenant: the id of the release of the calling member.  */
+  /** For a tenant: the id of the release of the calling member. */
   readonly release?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 // What operators have decided about the releases of a cluster's databases. It is JSON in the directory keyspace.
 
-/** The name of a database follows.  */
+/** The name of a database follows. */
 export const DEPLOY_RECORD_PREFIX = 'deploys/';
 export const ROLLOUT_KEY = 'rollout';
 

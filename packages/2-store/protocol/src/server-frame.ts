@@ -1,5 +1,5 @@
 import { type ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors/internal';
 import { AnswerKind, tagged, writeAnswer } from './answer-codec.js';
 import { malformedAsFrame } from './command-codec.js';
 import type { CommandAnswer } from './operation.js';

@@ -1,5 +1,5 @@
 // Keys and subjects of tokens, as admin operations name them.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { check, invalidArgument, isObject, type Rule } from '@flotilla/errors/internal';
 
 /** A JSON Web Key that verifies tokens. It fixes their algorithm and their audience. */

@@ -6,10 +6,11 @@ import {
   type CompareRelation,
   type KeyRange,
   type Operation,
+  prefixRange,
   putOperation,
+  RANGE_END_OPEN,
   rangeOperation,
-} from '../src/index.js';
-import { prefixRange, RANGE_END_OPEN } from '../src/internal.js';
+} from '../src/internal.js';
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (char) => char.charCodeAt(0));
 

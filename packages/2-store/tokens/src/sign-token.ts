@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { check, invalidArgument, type Rule } from '@flotilla/errors/internal';
 import type { Grant, MachineGrant, SubjectLimits } from '@flotilla/protocol';
 import { SUBJECT, TOKEN_BYTES_MAX } from '@flotilla/protocol/internal';

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { checkOptionNames, checkOptions, invalidArgument, oneOf } from '@flotilla/errors/internal';
 import { parseKey, type PublicTokenKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/protocol/internal';
 import { basicRuntime } from '@flotilla/runtime/system';

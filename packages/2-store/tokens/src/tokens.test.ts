@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { DEFAULT_SUBJECT_LIMITS } from '@flotilla/protocol/internal';
 import { base64url, importJWK, SignJWT } from 'jose';
 import { expect, test, vi } from 'vitest';

@@ -1,6 +1,7 @@
 // A team ships a mistake, and takes it back. Machines and databases follow the same rules.
 import type { ClusterEvent } from '@flotilla/cluster';
-import { KvGroups, type StorageQuota } from '@flotilla/kv';
+import type { StorageQuota } from '@flotilla/kv';
+import { KvGroups } from '@flotilla/kv/internal';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test, vi } from 'vitest';

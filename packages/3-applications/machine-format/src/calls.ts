@@ -71,7 +71,7 @@ export function isStaleRun(error: unknown): boolean {
   return isFlotillaError(error, 'NotReady') && error.details.reason === STALE;
 }
 
-/** The argument of the question `index`, from a caller that has the machine's code.  */
+/** The argument of the question `index`, from a caller that has the machine's code. */
 export interface IndexAsker {
   /** The member that the caller is part of; 0 for none. */
   readonly node: number;

@@ -1,10 +1,10 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 import type { AnyMachine } from '@flotilla/machine';
 
 /** Tabs of release 0.11 add it too. Without it, their code would always count as newer. */
 const RELEASE_RANK = 0.5;
 
-/** Tells which of two tabs has the newer code.  */
+/** Tells which of two tabs has the newer code. */
 export interface CodeRank {
   /** Grows with the version, and within a version with the number of commands, queries and indexes. */
   readonly rank: number;

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import type { BasicCalls } from '@flotilla/client/internal';
 import type { AnyMachine } from '@flotilla/machine';
 import type { Runtime } from '@flotilla/runtime';

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import {

@@ -1,5 +1,5 @@
 // The commands of a typed machine, from the caller to the replicas and the followers.
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { defineMachine } from '@flotilla/machine';
 import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';

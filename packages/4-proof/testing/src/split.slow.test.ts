@@ -1,5 +1,5 @@
 import type { FlotillaClient, Watch } from '@flotilla/client';
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';

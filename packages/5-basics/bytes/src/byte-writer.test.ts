@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ByteReader, ByteWriter, copyRange } from './index.js';
+import { ByteReader, ByteWriter, copyRange } from './internal.js';
 
 describe('a writer', () => {
   test('writes a range of bytes, and text with one byte per character, which a reader can skip', () => {

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c, toHex, utf8Encode } from './index.js';
-import { fromHex } from './internal.js';
+import { crc32c, fromHex, toHex, utf8Encode } from './internal.js';
 
 /** The definition, a bit at a time. */
 function bitwise(bytes: Uint8Array): number {

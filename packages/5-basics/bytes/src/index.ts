@@ -1,9 +1,8 @@
 export { ByteReader } from './byte-reader.js';
-export { ByteWriter, copyRange } from './byte-writer.js';
+export { ByteWriter } from './byte-writer.js';
 export { bulkCrc32c } from './bulk-crc32c.js';
 export { concat } from './concat.js';
 export { crc32c } from './crc32c.js';
-export { toHex, utf8Encode } from './text.js';
 export { MalformedBytes } from './malformed-bytes.js';
 export { compare } from 'uint8arrays/compare';
 export { equals } from 'uint8arrays/equals';

@@ -1,7 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test, vi } from 'vitest';
-import { compare, concat, equals, utf8Encode } from './index.js';
-import { fromBase64, inThisRealm, toBase64, utf8Decode } from './internal.js';
+import { compare, concat, equals, fromBase64, inThisRealm, toBase64, utf8Decode, utf8Encode } from './internal.js';
 
 const foreign = (...bytes: number[]): Uint8Array => runInNewContext(`Uint8Array.of(${bytes.join()})`) as Uint8Array;
 

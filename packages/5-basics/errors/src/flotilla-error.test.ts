@@ -1,6 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { assertNever, ERROR_CODES, FlotillaError, invariant, isErrorCode, isFlotillaError, maybe } from './index.js';
-import { InvariantViolation } from './internal.js';
+import {
+  assertNever,
+  ERROR_CODES,
+  FlotillaError,
+  invariant,
+  InvariantViolation,
+  isErrorCode,
+  isFlotillaError,
+  maybe,
+} from './internal.js';
 
 describe('an error', () => {
   test('carries its code, details, cause and outcome, and names the code in its text', () => {

@@ -25,10 +25,19 @@ export {
   WHOLE,
 } from './argument-rules.js';
 export type { DetailKind } from './error-codes.js';
-export { InvariantViolation } from './flotilla-error.js';
+export { assertNever, InvariantViolation, maybe } from './flotilla-error.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
-export { ENCODED_ERROR_BYTES_MAX, withOutcome, reasonOf, toFlotillaError } from './wire-form.js';
+export {
+  decodeError,
+  ENCODED_ERROR_BYTES_MAX,
+  encodeError,
+  reasonOf,
+  toFlotillaError,
+  withOutcome,
+} from './wire-form.js';
 export { checkSize, checkSizeSoFar, sizeExceeded } from './size-limit.js';
 export { shareAmongCopies } from './shared-class.js';
+export { ERROR_CODES } from './error-meanings.js';
+export { isErrorCode } from './error-codes.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

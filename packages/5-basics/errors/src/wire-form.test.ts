@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeError,
+  ENCODED_ERROR_BYTES_MAX,
   encodeError,
   ERROR_CODES,
   type ErrorCode,
@@ -9,8 +10,8 @@ import {
   FlotillaError,
   isErrorCode,
   type Outcome,
-} from './index.js';
-import { ENCODED_ERROR_BYTES_MAX, toFlotillaError } from './internal.js';
+  toFlotillaError,
+} from './internal.js';
 
 const codes = Object.keys(ERROR_CODES).filter(isErrorCode);
 

@@ -1,4 +1,4 @@
-import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
+import { crc32c, toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, check, record, shown, TEXT } from '@flotilla/errors/internal';
 import { argumentError } from '../host/errors.js';
 import type { LocalIdentity } from '../host/peers/hello-validation.js';

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog } from '@flotilla/storage';
 import { FOLDER_ID_BYTES, HostCatalog, type HostRecord, type StandaloneMember } from '../host/catalog/host-catalog.js';

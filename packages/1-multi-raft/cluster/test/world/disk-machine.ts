@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { MachineFolders } from '@flotilla/storage';
 import type { Command, PinnedSnapshot, StateMachine } from '../../src/index.js';
 import { type Applied, RecordingMachine } from './recording-machine.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { expect } from 'vitest';
 import { RaftNode, type RaftNodeOptions } from '../../src/index.js';
 import { DiskMachine, machineDisks } from './disk-machine.js';

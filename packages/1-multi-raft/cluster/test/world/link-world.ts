@@ -4,7 +4,7 @@ import type { NodeInfo } from '@flotilla/routing';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, TlsIdentity } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';
-import { FrameKind, WIRE_VERSIONS } from '@flotilla/wire';
+import { FrameKind, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import type { PeerEvent } from '../../src/host/peers/peer-network.js';
 import { PeerLinks } from '../../src/host/peers/peer-links.js';
 

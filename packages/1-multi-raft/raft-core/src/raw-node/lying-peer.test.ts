@@ -4,16 +4,14 @@ import {
   createMessage,
   decodeConfChange,
   decodeConfChangeV2,
-  encodeConfChange,
-  encodeConfChangeV2,
   EntryType,
-  isLocalType,
   MemoryStorage,
   RawNode,
   type ConfState,
   type Entry,
   type Message,
 } from '../index.js';
+import { encodeConfChange, encodeConfChangeV2, isLocalType } from '../internal.js';
 
 /** A small generator, so that a failure is its seed. */
 function dice(seed: number): (below: number) => number {

@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import {
   ConfChangeType,
   createMessage,
-  encodeConfChange,
   EntryType,
   LOCAL_APPEND_THREAD,
   MemoryStorage,
@@ -12,6 +11,7 @@ import {
   type Message,
   type RawNodeConfig,
 } from '../index.js';
+import { encodeConfChange } from '../internal.js';
 
 /** One node, its storage and its mail, driven by hand. */
 class Host {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type LeaderTransfer, type LedGroup, planLeaderTransfers } from '../index.js';
+import { type LeaderTransfer, type LedGroup, planLeaderTransfers } from '../internal.js';
 
 const ALL = 1000;
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { planReplicaMoves, type ReplicaPlanInput } from '../index.js';
+import { planReplicaMoves, type ReplicaPlanInput } from '../internal.js';
 import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 type Groups = Parameters<typeof tableOf>[0];

@@ -2,16 +2,14 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type GroupPlacement,
+  type GroupTarget,
   type NodeMemory,
   placementObstacles,
-  planReplicaMoves,
-  type ReplicaPlanInput,
-} from '../index.js';
-import {
-  type GroupTarget,
   planDeparture,
   planMigration,
   planReplicaCount,
+  planReplicaMoves,
+  type ReplicaPlanInput,
   targetsAfter,
   votersAtRest,
 } from '../internal.js';

@@ -4,12 +4,13 @@ import {
   type ClusterTopology,
   type GroupPlacement,
   type NodeInfo,
+  planReplicaLoad,
   planReplicaMoves,
   type ReplicaPlanInput,
   type ReplicaTrouble,
   type RoutingTable,
-} from '../index.js';
-import { planReplicaLoad, targetsAfter } from '../internal.js';
+  targetsAfter,
+} from '../internal.js';
 import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 interface Cluster {

@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { type AdmissionRequest, type ClusterTopology, decideAdmission, type NodeInfo } from '../index.js';
-import { EMPTY_TOPOLOGY, withNode, withNodeState } from '../internal.js';
+import {
+  type AdmissionRequest,
+  type ClusterTopology,
+  decideAdmission,
+  EMPTY_TOPOLOGY,
+  type NodeInfo,
+  withNode,
+  withNodeState,
+} from '../internal.js';
 
 const member: NodeInfo = {
   id: 2,

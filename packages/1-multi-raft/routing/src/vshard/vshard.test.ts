@@ -1,4 +1,4 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { VSHARD_COUNT, vshardOfKey } from '../index.js';

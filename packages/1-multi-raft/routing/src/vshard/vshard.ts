@@ -1,4 +1,4 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, invalidArgument, isBytes } from '@flotilla/errors/internal';
 
 /** The number of vShards of a cluster. It can never change, because it determines the vShard of every key. */

@@ -1,4 +1,4 @@
-import { ByteWriter, toHex } from '@flotilla/bytes';
+import { ByteWriter, toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Entry } from '@flotilla/raft-core';
 import { systemRuntime } from '@flotilla/runtime/system';

@@ -1,5 +1,15 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
-import { blob, decode, encode, refine, rest, struct, utf8, versioned } from '@flotilla/bytes/internal';
+import {
+  blob,
+  concat,
+  decode,
+  encode,
+  refine,
+  rest,
+  struct,
+  utf8,
+  utf8Encode,
+  versioned,
+} from '@flotilla/bytes/internal';
 import { protocolViolated } from '../multiplex/errors.js';
 
 /** The contents of a proof. */

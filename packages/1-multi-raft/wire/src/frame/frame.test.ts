@@ -2,14 +2,16 @@ import { isFlotillaError } from '@flotilla/errors';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
+  decodeControlPush,
+  decodeHostHeartbeat,
   encodeControlPush,
   encodeHostHeartbeat,
   encodeOpaqueFrame,
-  FrameKind,
   frameKind,
+  FrameKind,
+  opaqueFrameBody,
   RaftBatchEncoder,
-} from '../index.js';
-import { decodeControlPush, decodeHostHeartbeat, opaqueFrameBody } from '../internal.js';
+} from '../internal.js';
 import { count, heartbeat, mutated } from '../../test/arbitraries.js';
 
 const hostHeartbeat = fc.record({

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLaterIncarnation, nextIncarnation } from '../internal.js';

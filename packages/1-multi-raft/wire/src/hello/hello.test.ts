@@ -1,17 +1,20 @@
-import { ByteWriter, toHex } from '@flotilla/bytes';
+import { ByteWriter, toHex } from '@flotilla/bytes/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
+  CLUSTER_LEVEL_MAX,
   decodeHello,
   decodeRefusal,
   encodeHello,
   encodeRefusal,
   type Hello,
+  HELLO_BYTES_MAX,
+  levelCapabilities,
   negotiateVersion,
+  understoodLevel,
   type VersionRange,
-} from '../index.js';
-import { CLUSTER_LEVEL_MAX, HELLO_BYTES_MAX, levelCapabilities, understoodLevel } from '../internal.js';
+} from '../internal.js';
 import { count, mutated } from '../../test/arbitraries.js';
 
 const hex = (length: number): fc.Arbitrary<string> =>

@@ -19,8 +19,14 @@ import {
   utf8,
   varint,
 } from '@flotilla/bytes/internal';
-import { decodeError, encodeError, type FlotillaError, invariant } from '@flotilla/errors';
-import { incompatibleVersion, limitExceeded } from '@flotilla/errors/internal';
+import {
+  decodeError,
+  encodeError,
+  type FlotillaError,
+  incompatibleVersion,
+  invariant,
+  limitExceeded,
+} from '@flotilla/errors/internal';
 import { decodeAll } from '../decoding.js';
 import {
   CLUSTER_ID_BYTES,

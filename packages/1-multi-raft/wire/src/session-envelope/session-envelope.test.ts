@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '../index.js';
+import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '../internal.js';
 import { count, mutated } from '../../test/arbitraries.js';
 
 const clientId = fc.uint8Array({ minLength: 16, maxLength: 16 });

@@ -2,12 +2,13 @@ import { isFlotillaError } from '@flotilla/errors';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
+  decodeSnapshotStreamAnswer,
+  decodeSnapshotStreamHeader,
   encodeSnapshotStreamAnswer,
   encodeSnapshotStreamHeader,
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
-} from '../index.js';
-import { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from '../internal.js';
+} from '../internal.js';
 import { count, message, mutated } from '../../test/arbitraries.js';
 
 const SNAP = 7;

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { LaneRequest } from '@flotilla/protocol/internal';
 import { describe, expect, test } from 'vitest';
-import { FlotillaAdmin } from '../index.js';
+import { FlotillaAdmin } from '../internal.js';
 import { FakeCluster, type FakeNode, notLeader } from '../../test/fake-cluster.js';
 
 function report(node: FakeNode): Record<string, unknown> {

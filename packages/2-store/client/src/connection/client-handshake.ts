@@ -1,15 +1,19 @@
 import { incompatibleVersion } from '@flotilla/errors/internal';
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { decodeGreeting } from '@flotilla/protocol/internal';
 import type { Handshake } from '@flotilla/transport';
-import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
 import {
   ClientCapability,
+  decodeHello,
+  decodeRefusal,
+  encodeHello,
+  encodeRefusal,
   isLaterIncarnation,
   levelCapabilities,
   SERVING_LEVEL,
   understoodLevel,
+  WIRE_VERSIONS,
 } from '@flotilla/wire/internal';
 
 /** A hello has at most 4 KiB. */

@@ -9,18 +9,21 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import {
+  checkTxnTotal,
   type Compare,
   type CompareRelation,
+  deleteRangeOperation,
+  expiryOf,
   type KeyRange,
+  type NumberOperation,
   type Operation,
-  type PutOperation,
   putOperation,
-  type RangeOperation,
+  type PutOperation,
   rangeOperation,
+  type RangeOperation,
   TXN_OPERATIONS_MAX,
   type TxnOperation,
-} from '@flotilla/protocol';
-import { checkTxnTotal, deleteRangeOperation, expiryOf, type NumberOperation } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { rangeOf } from './key-selector.js';
 import { type BytesLike, bytesOf, decimalOf } from './arguments.js';
 import {

@@ -1,8 +1,8 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { FakeCluster } from '../../test/fake-cluster.js';
-import { type FlotillaClient, KeyValuePair, op } from '../index.js';
+import { type FlotillaClient, KeyValuePair, op } from '../internal.js';
 
 const User = z.object({ name: z.string().trim(), tags: z.array(z.string()).default([]) });
 

@@ -1,10 +1,14 @@
 import { equals } from '@flotilla/bytes';
 import { badArgument, check, invalidArgument } from '@flotilla/errors/internal';
-import { type Command, type Compare, type Operation, rangeOperation, type TxnOperation } from '@flotilla/protocol';
 import {
+  type Command,
+  type Compare,
   deleteRangeOperation,
   groupOfKeyspace,
   type NumberOperation,
+  type Operation,
+  rangeOperation,
+  type TxnOperation,
   vshardOfCommand,
 } from '@flotilla/protocol/internal';
 import type { ClientCore } from '../core/client-core.js';

@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { type KeyRange, rangeOperation } from '@flotilla/protocol';
+import { type KeyRange, rangeOperation } from '@flotilla/protocol/internal';
 import { delay, onAbort } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';

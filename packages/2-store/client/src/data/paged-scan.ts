@@ -1,6 +1,12 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { type KeyRange, type KeyValue, rangeOperation } from '@flotilla/protocol';
-import { behind, type Listing, pairOrder } from '@flotilla/protocol/internal';
+import {
+  behind,
+  type KeyRange,
+  type KeyValue,
+  type Listing,
+  pairOrder,
+  rangeOperation,
+} from '@flotilla/protocol/internal';
 import { invalidAnswer } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
 import type { Destination } from './destination.js';

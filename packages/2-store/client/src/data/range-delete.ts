@@ -1,11 +1,13 @@
 import { compare } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
-import { type KeyRange, type RangeAnswer, rangeOperation } from '@flotilla/protocol';
 import {
   deleteRangeOperation,
   isWideRange,
   keyAfter,
+  type KeyRange,
   namesReservedKeys,
+  type RangeAnswer,
+  rangeOperation,
   reservedKindOf,
   vshardOfRange,
 } from '@flotilla/protocol/internal';

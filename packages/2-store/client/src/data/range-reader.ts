@@ -1,5 +1,4 @@
 import { badArgument } from '@flotilla/errors/internal';
-import { type KeyRange, rangeOperation } from '@flotilla/protocol';
 import {
   behind,
   checkRange,
@@ -7,8 +6,10 @@ import {
   decodeCursor,
   DIRECTORY_KEYSPACE,
   encodeCursor,
+  type KeyRange,
   mergePages,
   pairOrder,
+  rangeOperation,
 } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { ClientCore } from '../core/client-core.js';

@@ -1,7 +1,13 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
-import { type Operation, putOperation, TXN_OPERATIONS_MAX } from '@flotilla/protocol';
-import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/protocol/internal';
+import {
+  fromOneByteString,
+  holdsPrefix,
+  type Operation,
+  putOperation,
+  toOneByteString,
+  TXN_OPERATIONS_MAX,
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Timer } from '@flotilla/runtime';
 import type { KeyCallOptions } from '../data/requests.js';

@@ -1,4 +1,4 @@
-import { concat, equals, utf8Encode } from '@flotilla/bytes';
+import { concat, equals, utf8Encode } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { losslessText } from '../data/arguments.js';

@@ -54,7 +54,7 @@ export class LeaseCalls {
     );
   }
 
-  /** Runs a transaction on keys of the lease's vShard.  */
+  /** Runs a transaction on keys of the lease's vShard. */
   txn(operation: TxnOperation, keyspace: number, lease: number, options?: CallOptions): Promise<GroupAnswer<'txn'>> {
     const to = destinationOf(keyspace, lease);
     return this.#caller.send(

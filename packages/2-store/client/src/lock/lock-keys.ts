@@ -1,7 +1,15 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument } from '@flotilla/errors/internal';
-import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/protocol';
-import { commandOverLimit, escapedLockName, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import {
+  commandOverLimit,
+  escapedLockName,
+  KEY_BYTES_MAX,
+  type KeyRange,
+  prefixRange,
+  rangeOperation,
+  type RangeOperation,
+  RESERVED_PREFIX,
+} from '@flotilla/protocol/internal';
 import { type BytesLike, bytesOf, losslessText } from '../data/arguments.js';
 
 /** Locks and elections have separate names. */

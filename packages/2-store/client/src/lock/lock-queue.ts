@@ -5,7 +5,7 @@ import {
   type Operation,
   putOperation,
   rangeOperation,
-} from '@flotilla/protocol';
+} from '@flotilla/protocol/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { Coordination } from '../coordination.js';
 import type { CallRunner } from '../core/scope.js';

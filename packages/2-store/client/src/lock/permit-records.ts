@@ -1,6 +1,11 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { type KeyValue, putOperation, type PutOperation, type RangeAnswer } from '@flotilla/protocol';
-import { deleteRangeOperation } from '@flotilla/protocol/internal';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import {
+  deleteRangeOperation,
+  type KeyValue,
+  putOperation,
+  type PutOperation,
+  type RangeAnswer,
+} from '@flotilla/protocol/internal';
 import { losslessText } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import type { LeaseCalls, LeaseName } from '../lease/lease-calls.js';

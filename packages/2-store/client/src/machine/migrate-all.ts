@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { callOf, type MigrationAnswer, settle } from '@flotilla/machine-format/internal';
 import { headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';

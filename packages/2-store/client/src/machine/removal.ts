@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, deleteRangeOperation, encodeBatch, prefixRange } from '@flotilla/protocol/internal';
 import {

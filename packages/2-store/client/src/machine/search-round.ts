@@ -1,7 +1,7 @@
 // A page of a busy search is outdated before its states have come. So each page that is read is also shown, and only
 // then read again. Its watch covers the page alone and ends at the first change, so the cost of following depends on
 // the round trip, and not on the rate of changes.
-import { compare, utf8Encode } from '@flotilla/bytes';
+import { compare, utf8Encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { cursorScope, encodeCursor, type KeyRange, prefixRange } from '@flotilla/protocol/internal';
 import { onAbort } from '@flotilla/runtime';

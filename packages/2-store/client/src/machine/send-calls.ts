@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, encodeClientCommand } from '@flotilla/protocol/internal';
 import type { Caller } from '../data/call.js';

@@ -1,5 +1,5 @@
 // The failed timers, effects and messages of all instances, for operators.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import {
   ANY_VERSION,
   type Call,

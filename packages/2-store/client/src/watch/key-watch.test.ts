@@ -1,4 +1,4 @@
-import { ByteWriter, utf8Encode } from '@flotilla/bytes';
+import { ByteWriter, utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { type WatchEvent, type WatchMessage, writeWatchEvent } from '@flotilla/protocol/internal';
 import type { Connection } from '@flotilla/transport';

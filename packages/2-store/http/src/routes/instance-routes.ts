@@ -1,5 +1,5 @@
 // Routes that list, search and show the instances of typed machines. They only read.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { callerPartsOf, ClientCaller, showInstance } from '@flotilla/client/internal/machine';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { jsonFormOf } from '@flotilla/machine-format/internal';

@@ -1,5 +1,5 @@
 // An operator's routes for the tenants of databases. Their commands and queries use the routes of machines.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError, shown } from '@flotilla/errors/internal';
 import { type MachinesReport, releaseTotals, rolloutTotals } from '@flotilla/kv/internal/endpoint';
 import {

@@ -1,21 +1,23 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
-import { type Command, encodeCommand, type WatchMessage } from '@flotilla/protocol';
 import {
   ANY_VERSION,
+  type Command,
   decodeBatch,
   decodeCommand,
   encodeBatch,
+  encodeCommand,
   type KeyedCall,
   type ProposeMessage,
   type ReadMessage,
   refusalOf,
   type Rights,
   spansMachines,
+  type WatchMessage,
 } from '@flotilla/protocol/internal';
 import { certificateRole, type RemoteIdentity } from '@flotilla/transport/internal';
-import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire/internal';
 import { keyspaceDropped } from '../store/named-keyspaces.js';
 import { type AccessRequest, authorize, isAllowed } from './authorize.js';
 import type { EndpointAccess } from './endpoint-access.js';

@@ -1,4 +1,4 @@
-import { compare, concat, utf8Encode } from '@flotilla/bytes';
+import { compare, concat, utf8Encode } from '@flotilla/bytes/internal';
 import type { Grant, KeyRange } from '@flotilla/protocol';
 import {
   escapedLockName,

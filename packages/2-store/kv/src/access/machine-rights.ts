@@ -1,5 +1,5 @@
 // What a token may do with typed machines. Only grants of machines count here, never those of keys.
-import { compare, concat, utf8Encode } from '@flotilla/bytes';
+import { compare, concat, utf8Encode } from '@flotilla/bytes/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { KeyRange, MachineGrant } from '@flotilla/protocol';
 import {

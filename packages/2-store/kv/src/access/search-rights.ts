@@ -1,5 +1,5 @@
 // What a token may do with the indexes of typed machines.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { KeyRange, MachineGrant } from '@flotilla/protocol';
 import {
   builtPrefix,

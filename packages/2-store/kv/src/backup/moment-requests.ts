@@ -49,7 +49,7 @@ export const KEEP_MOMENT: RequestKind<MomentPart, undefined> = {
   answer: nothing,
 };
 
-/** Unlike `KEEP_MOMENT`, it does not end the pause.  */
+/** Unlike `KEEP_MOMENT`, it does not end the pause. */
 export const KEEP_FILES: RequestKind<MomentPart, undefined> = {
   id: RequestId.BackupKeepFiles,
   name: 'keep the files of a backup',

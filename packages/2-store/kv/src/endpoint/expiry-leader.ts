@@ -1,7 +1,12 @@
 import type { UncopiedSink } from '@flotilla/cluster/internal';
 import { type FlotillaError, notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
-import { type Command, encodeCommand } from '@flotilla/protocol';
-import { fromOneByteString, type KeyCheckpointOperation, keyspacePrefixLength } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  encodeCommand,
+  fromOneByteString,
+  type KeyCheckpointOperation,
+  keyspacePrefixLength,
+} from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { dueKeysOf, meetsDueKeys } from '../expiry/due-keys.js';
 import { type ClockReadings, KeyClock } from '../expiry/key-clock.js';

@@ -1,4 +1,4 @@
-import { type Command, encodeCommand } from '@flotilla/protocol';
+import { type Command, encodeCommand } from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';

@@ -27,7 +27,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { FakeConnection } from '../../test/fake-connection.js';
 import { FakeNode } from '../../test/fake-node.js';
 import { type EndpointLimits, KvEndpoint } from '../endpoint.js';
-import { KvGroups } from '../index.js';
+import { KvGroups } from '../internal.js';
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

@@ -1,7 +1,14 @@
 import type { LeaderChange, UncopiedSink } from '@flotilla/cluster/internal';
 import { type FlotillaError, notReady } from '@flotilla/errors/internal';
-import { type Command, encodeCommand, type LeaseListAnswer, type LeaseState } from '@flotilla/protocol';
-import { fromOneByteString, keyspacePrefixLength, LEASES_AT_ONCE_MAX } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  encodeCommand,
+  fromOneByteString,
+  keyspacePrefixLength,
+  type LeaseListAnswer,
+  LEASES_AT_ONCE_MAX,
+  type LeaseState,
+} from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire/internal';
 import { groupTimeAt, type Lease } from '../lease/lease.js';

@@ -1,21 +1,23 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, limitExceeded, toFlotillaError } from '@flotilla/errors/internal';
-import { type Command, encodeCommand, REQUEST_BYTES_MAX } from '@flotilla/protocol';
 import {
   type CallOperation,
   checkCommand,
+  type Command,
   decodeCommand,
+  encodeCommand,
   GROUP_WIDE_VSHARD,
   invalidCommand,
   isErrorBody,
   keepingSearchesWhole,
+  REQUEST_BYTES_MAX,
   SHARDED_KEYSPACE,
   sparingReservedKeys,
   vshardOfCommand,
 } from '@flotilla/protocol/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
-import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
 import { noMachine } from '../state-machine/call-handler.js';

@@ -1,20 +1,22 @@
 import { isFlotillaError } from '@flotilla/errors';
 import {
   ALL_KEYS,
+  answerOf,
   type Consistency,
   decodeAnswer,
+  decodeJsonReply,
+  encodeAdminRequest,
   encodeCommand,
   putOperation,
   rangeOperation,
-} from '@flotilla/protocol';
-import { answerOf, decodeJsonReply, encodeAdminRequest } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeConnection } from '../../test/fake-connection.js';
 import { FakeNode } from '../../test/fake-node.js';
 import { KvEndpoint } from '../endpoint.js';
-import { KvGroups } from '../index.js';
+import { KvGroups } from '../internal.js';
 
 const KEYSPACE = 1;
 const utf8 = (text: string) => new TextEncoder().encode(text);

@@ -1,5 +1,12 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { ALL_KEYS, type Command, decodeAnswer, encodeCommand, putOperation, rangeOperation } from '@flotilla/protocol';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import {
+  ALL_KEYS,
+  type Command,
+  decodeAnswer,
+  encodeCommand,
+  putOperation,
+  rangeOperation,
+} from '@flotilla/protocol/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { expect, test } from 'vitest';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';

@@ -1,5 +1,14 @@
-import { type Command, type CommandAnswer, decodeAnswer, encodeCommand, putOperation } from '@flotilla/protocol';
-import { COMMAND_VERSION, decodeCommand, encodeAnswer, LEASE_COMMAND_VERSION } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  COMMAND_VERSION,
+  type CommandAnswer,
+  decodeAnswer,
+  decodeCommand,
+  encodeAnswer,
+  encodeCommand,
+  LEASE_COMMAND_VERSION,
+  putOperation,
+} from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 

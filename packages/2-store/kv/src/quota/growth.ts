@@ -11,7 +11,7 @@ import { reserveOf } from './reserve-use.js';
 const KEY_COST = 52;
 const LEASE_COST = 280;
 
-/** Backups must go on at a full quota.  */
+/** Backups must go on at a full quota. */
 const LOCK_OF_BACKUPS = keyspacePrefix(upkeepKeyspace(1)) + RESERVED_PREFIX.lock;
 
 /** The bytes that a command adds to the live data and to each reserve; negative if it frees some. */

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type Command, encodeCommand, leaseOfVshard, putOperation } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { expect, test } from 'vitest';

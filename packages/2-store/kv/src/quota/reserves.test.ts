@@ -1,6 +1,12 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { type Command, encodeCommand, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, DIRECTORY_KEYSPACE, upkeepKeyspace } from '@flotilla/protocol/internal';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import {
+  type Command,
+  deleteRangeOperation,
+  DIRECTORY_KEYSPACE,
+  encodeCommand,
+  putOperation,
+  upkeepKeyspace,
+} from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { KvGroups } from '../state-machine/kv-groups.js';
 

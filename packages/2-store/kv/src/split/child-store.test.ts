@@ -1,4 +1,4 @@
-import { concat, utf8Encode } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes/internal';
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import { type Command, deleteRangeOperation, encodeCommand, putOperation } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';

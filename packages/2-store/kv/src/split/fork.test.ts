@@ -3,12 +3,14 @@ import type { PinnedSnapshot } from '@flotilla/cluster';
 import {
   type Command,
   decodeAnswer,
+  deleteRangeOperation,
   encodeCommand,
+  errorOfAnswer,
+  prefixRange,
   putOperation,
   type RangeAnswer,
   rangeOperation,
-} from '@flotilla/protocol';
-import { deleteRangeOperation, errorOfAnswer, prefixRange } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

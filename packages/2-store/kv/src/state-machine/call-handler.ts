@@ -56,7 +56,7 @@ export interface QueryRequest extends HandledRequest<QueryOperation> {
  * JSON.
  */
 export interface MachinesReport {
-  /** For each of its machines. The counts are of the groups that it leads.  */
+  /** For each of its machines. The counts are of the groups that it leads. */
   readonly totals?: readonly {
     readonly machine: string;
     readonly indexes: readonly string[];
@@ -64,7 +64,7 @@ export interface MachinesReport {
     /** Effects and messages that have not ended. */
     readonly waitingWork: number;
   }[];
-  /** For each index, in the groups that it leads.  */
+  /** For each index, in the groups that it leads. */
   readonly indexes?: readonly {
     readonly machine: string;
     readonly index: string;
@@ -94,7 +94,7 @@ export interface MachinesReport {
   }[];
   /** Only in a cluster with databases: the tenants of all of them. */
   readonly tenants?: TenantsReport;
-  /** The same for each database, by name.  */
+  /** The same for each database, by name. */
   readonly databases?: Readonly<Record<string, TenantsReport>>;
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {

@@ -1,6 +1,12 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type Command, type CommandAnswer, decodeAnswer, encodeCommand, putOperation } from '@flotilla/protocol';
-import { checkCommand } from '@flotilla/protocol/internal';
+import {
+  checkCommand,
+  type Command,
+  type CommandAnswer,
+  decodeAnswer,
+  encodeCommand,
+  putOperation,
+} from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { anyCommand } from '../../../protocol/test/arbitraries.js';

@@ -15,7 +15,7 @@ export interface ReleaseTotals extends Omit<ReportedRelease, 'reason' | 'mixed' 
 /** The hold and the withdrawals that are in force. `blockedGroups` has those of all members, in ascending order. */
 export type RolloutTotals = Omit<NonNullable<TenantsReport['rollout']>, 'version'>;
 
-/** Groups the members by their release, its standing and its check.  */
+/** Groups the members by their release, its standing and its check. */
 export function releaseTotals(all: readonly MemberTenantsReport[]): ReleaseTotals[] {
   const reported = all.flatMap(({ node, release }) => (release === undefined ? [] : [{ ...release, node }]));
   const alike = Map.groupBy(reported, ({ state, migrations, id, standing }) =>

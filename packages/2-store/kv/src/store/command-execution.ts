@@ -1,5 +1,5 @@
 import { compare as compareBytes } from '@flotilla/bytes';
-import { assertNever, invariant } from '@flotilla/errors';
+import { assertNever, invariant } from '@flotilla/errors/internal';
 import {
   type Command,
   COMMAND_ANSWER_BYTES_MAX,

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type Command, keyspacePrefix, prefixRange, toOneByteString } from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

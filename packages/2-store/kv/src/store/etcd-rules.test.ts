@@ -1,18 +1,21 @@
 import { FlotillaError } from '@flotilla/errors';
 import {
   ALL_KEYS,
+  checkCommand,
   type CommandAnswer,
   type Compare,
+  deleteRangeOperation,
   type KeyRange,
   type Operation,
+  prefixRange,
   putOperation,
+  RANGE_END_OPEN,
   type RangeAnswer,
-  type RangeOperation,
   rangeOperation,
+  type RangeOperation,
   TXN_OPERATIONS_MAX,
   type TxnAnswer,
-} from '@flotilla/protocol';
-import { checkCommand, deleteRangeOperation, prefixRange, RANGE_END_OPEN } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { KvStore } from './kv-store.js';
 import { executeCommand } from './command-execution.js';

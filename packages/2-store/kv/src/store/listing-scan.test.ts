@@ -1,4 +1,4 @@
-import { compare, utf8Encode } from '@flotilla/bytes';
+import { compare, utf8Encode } from '@flotilla/bytes/internal';
 import {
   behind,
   buildsPrefix,

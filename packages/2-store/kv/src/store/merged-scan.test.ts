@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { ALL_KEYS, RANGE_PAGE_BYTES, rangeOperation, type RangeOperation } from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

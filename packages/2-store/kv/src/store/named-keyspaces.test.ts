@@ -1,6 +1,14 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { ALL_KEYS, type Command, decodeAnswer, encodeCommand, putOperation, rangeOperation } from '@flotilla/protocol';
-import { NAMED_ORDINAL_MAX, namedKeyspace } from '@flotilla/protocol/internal';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import {
+  ALL_KEYS,
+  type Command,
+  decodeAnswer,
+  encodeCommand,
+  NAMED_ORDINAL_MAX,
+  namedKeyspace,
+  putOperation,
+  rangeOperation,
+} from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 

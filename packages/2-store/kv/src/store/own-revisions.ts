@@ -1,5 +1,11 @@
-import { type Command, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, keyspacePrefix, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  deleteRangeOperation,
+  keyspacePrefix,
+  putOperation,
+  toOneByteString,
+  upkeepKeyspace,
+} from '@flotilla/protocol/internal';
 import type { KvStore } from './kv-store.js';
 import type { Version } from './version.js';
 

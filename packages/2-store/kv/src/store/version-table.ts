@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, copyRange } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, copyRange } from '@flotilla/bytes/internal';
 import { RecordSlabs, type Slab } from './record-slabs.js';
 import { deletedAt, RECORD_DELETE, RECORD_PUT, type VersionFields, writeRecordHead } from './version-record.js';
 import { NO_ROW, Version } from './version.js';

@@ -1,8 +1,15 @@
 import { ByteReader } from '@flotilla/bytes';
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { type Command, encodeCommand, type KeyRange, putOperation, type WatchEvent } from '@flotilla/protocol';
-import { readWatchEvent, type WatchSpec } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  encodeCommand,
+  type KeyRange,
+  putOperation,
+  readWatchEvent,
+  type WatchEvent,
+  type WatchSpec,
+} from '@flotilla/protocol/internal';
 import * as fc from 'fast-check';
 import { assert, describe, expect, test } from 'vitest';
 import { anyCommand, anyWatchedRange, anyWideWrite } from '../../../protocol/test/arbitraries.js';

@@ -10,7 +10,7 @@ export function reportedIn(reports: readonly NodeReport[]): MemberTenantsReport[
   });
 }
 
-/** One report for each database of each member.  */
+/** One report for each database of each member. */
 export function databasesIn(reports: readonly NodeReport[]): (MemberTenantsReport & { readonly database: string })[] {
   return reports.flatMap((report) => {
     const machines = report['machines'] as MachinesReport | undefined;

@@ -1,4 +1,4 @@
-import { KvGroups } from '@flotilla/kv';
+import { KvGroups } from '@flotilla/kv/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';

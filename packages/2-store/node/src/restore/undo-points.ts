@@ -1,7 +1,7 @@
 // The point that is taken before a restore has the damage that the restore mends. So a later restore that names no time
 // must not take it for the newest point. The cluster remembers which points those are.
 import { readRecord, type TimeSpan } from '@flotilla/backups/internal';
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';

@@ -1,4 +1,4 @@
-import { KvGroups } from '@flotilla/kv';
+import { KvGroups } from '@flotilla/kv/internal';
 import { expect, test } from 'vitest';
 import { createLogger } from '../log/logger.js';
 import { logQuota, memoryCheck, memoryStatus } from './data-memory.js';

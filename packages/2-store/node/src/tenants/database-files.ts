@@ -1,7 +1,7 @@
 // Reads and writes ordinary SQLite files, without SQLite.
 import { type FileHandle, link, lstat, open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf, storageError } from '@flotilla/storage-node/internal';

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { aborted, FlotillaError, invalidArgument, isFlotillaError, reasonOf } from '@flotilla/errors/internal';
 import { type BackupParts, backupParts } from '@flotilla/kv/internal/backup';
 import { BACKUP_MAGIC, mailboxOf, type RestoreProgress } from '@flotilla/protocol/internal';

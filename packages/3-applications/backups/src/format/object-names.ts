@@ -1,7 +1,7 @@
 // The layout of a store is CLUSTER/SERIES/index/INDEX, CLUSTER/SERIES/packs/PACK and CLUSTER/restored-from-CLUSTER.
 // Nothing is overwritten, and a name that does not fit these patterns is never read or deleted.
 // See docs/internals/backups.md.
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 
 /** The id of a cluster. It gets a suffix once a copy of the cluster's disks writes into the same store. */

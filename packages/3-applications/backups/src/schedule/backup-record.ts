@@ -1,5 +1,16 @@
-import { equals, toHex } from '@flotilla/bytes';
-import { type Codec, decode, encode, list, optional, struct, utf8, varint, versioned } from '@flotilla/bytes/internal';
+import {
+  type Codec,
+  decode,
+  encode,
+  equals,
+  list,
+  optional,
+  struct,
+  toHex,
+  utf8,
+  varint,
+  versioned,
+} from '@flotilla/bytes/internal';
 import { type FlotillaClient, inScope, type Keyspace, type Lock } from '@flotilla/client/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { upkeepKeyspace } from '@flotilla/protocol/internal';

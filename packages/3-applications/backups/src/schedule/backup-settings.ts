@@ -1,4 +1,4 @@
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import type { BackupPlace } from '../store/backup-place.js';
 import type { OutputLimits } from '../writer/run-output.js';
 import type { Retention } from './retention.js';

@@ -65,7 +65,7 @@ export interface OutboxItem {
   readonly mayBeCancelled?: boolean | undefined;
 }
 
-/** An item with what only members need.  */
+/** An item with what only members need. */
 export interface StoredOutboxItem extends OutboxItem {
   /** The only process that may start the effect without a further entry. Empty for none; undefined from release 0.5. */
   readonly runner?: string;

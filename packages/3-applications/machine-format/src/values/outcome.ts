@@ -1,7 +1,13 @@
 // What a command or a query returned or threw, on its way to the caller.
 import { concat, equals } from '@flotilla/bytes';
-import { decodeError, encodeError, FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, isError } from '@flotilla/errors/internal';
+import {
+  decodeError,
+  encodeError,
+  FlotillaError,
+  invalidArgument,
+  isError,
+  isFlotillaError,
+} from '@flotilla/errors/internal';
 import { errorOf, type ErrorParts, partsOf, publicPartsOf, thrownBy } from './user-errors.js';
 import { decodeValue, encodeValue } from './value-codec.js';
 import { RESULT_LIMIT } from './value-limits.js';

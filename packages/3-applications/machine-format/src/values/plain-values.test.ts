@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodePlain, encodePlain, NOT_PLAIN, TOO_LARGE } from './plain-values.js';

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeValue, encodeForMember, encodeValue } from './value-codec.js';
 import * as fc from 'fast-check';

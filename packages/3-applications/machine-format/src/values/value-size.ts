@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type Fields, isObject, kindOf } from './value-kind.js';
 
 /** A value up to this size is copied, compared and stored as a whole. */

@@ -1,7 +1,7 @@
 // SQL may run in a thread, which cannot read the store. So a command of a tenant only records its actions: its calls
 // of `schedule`, `cancel`, `effect`, `send` and `remove`. The leader then carries them out with the code of typed
 // machines. Both passes must arrive at the same ids and answers, since the command may have stored them in its rows.
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { checkSize, invalidArgument, invariant } from '@flotilla/errors/internal';
 import { decodeValue, encodeValue, timeOfTimer, workOfTimer } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';

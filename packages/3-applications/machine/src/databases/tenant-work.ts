@@ -1,6 +1,6 @@
 // The second pass over the commands of a tenant. `BatchRunner` gets what their SQL has recorded, in place of typed
 // commands. So quotas, receivers, attempts and receipts follow the same rules as for instances.
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { internalError } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { growthRefusal } from '@flotilla/kv/internal/endpoint';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { Peers } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { InstanceState } from '@flotilla/machine-format/internal';

@@ -1,5 +1,5 @@
 // The formats of cluster level 7. Released bytes never change.
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { KvStore } from '@flotilla/kv';
 import { callOf, encodeValue, notePatch, savingPatch } from '@flotilla/machine-format/internal';
 import { encodeBatch, encodeCallOnceRequest, headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';

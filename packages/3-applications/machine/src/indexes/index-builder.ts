@@ -1,4 +1,4 @@
-import { equals, utf8Encode } from '@flotilla/bytes';
+import { equals, utf8Encode } from '@flotilla/bytes/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { lacksEntries } from '@flotilla/kv/internal';
 import { headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { checkSize, limitExceeded } from '@flotilla/errors/internal';
 import { asUser, kindOf } from '@flotilla/machine-format/internal';
 import { encodeParts, VALUE_END } from '@flotilla/protocol/internal';

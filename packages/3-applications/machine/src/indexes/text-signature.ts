@@ -1,4 +1,4 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 
 /** A string, a comment, a word, or any other sign. */
 const TOKEN = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/.*|\/\*[^]*?\*\/|[\w$]+|=>|\S/g;

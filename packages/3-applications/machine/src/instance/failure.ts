@@ -17,7 +17,7 @@ export function fieldOf(thrown: unknown, name: string): unknown {
   }
 }
 
-/** What is stored of a thrown value.  */
+/** What is stored of a thrown value. */
 export function failureOf(thrown: unknown, depth: number = 0): Failure {
   const { name, message } = described(thrown);
   const lengthMax = depth === 0 ? TEXT_LENGTH_MAX : DETAIL_LENGTH_MAX;

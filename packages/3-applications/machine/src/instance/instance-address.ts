@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument } from '@flotilla/errors/internal';
 import {
   DEFAULT_MACHINE,

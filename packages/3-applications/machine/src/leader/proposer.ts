@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';

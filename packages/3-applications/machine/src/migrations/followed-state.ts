@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { ReadKey } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { type LegacyHead, partSuffix } from './formats.js';

@@ -1,4 +1,4 @@
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { KvStore } from '@flotilla/kv';
 import { hashRange } from '@flotilla/kv/internal';
 import { encodeCommand, headKeyOf, instanceOfHead } from '@flotilla/protocol/internal';

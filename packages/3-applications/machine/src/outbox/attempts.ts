@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import type { Peers } from '@flotilla/cluster/internal';
 import { invariant, shutdown } from '@flotilla/errors/internal';
 import { intactOutboxItem, keyWithSuffix, type StoredOutboxItem } from '@flotilla/machine-format/internal';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
 import { invariant, malformedFrame, notReady, shown } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';

@@ -20,7 +20,7 @@ interface Addressed {
 export interface Offer extends Addressed {
   readonly from: Uint8Array;
   readonly messages: readonly { readonly id: string; readonly suffix: string }[];
-  /** Whether the sender's quota is full, so that only deliveries make room.  */
+  /** Whether the sender's quota is full, so that only deliveries make room. */
   readonly isFull?: boolean | undefined;
 }
 

@@ -1,4 +1,4 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 import {
   badArgument,
   check,

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import {
   AWAITED_PREFIX,

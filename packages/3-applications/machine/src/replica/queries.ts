@@ -1,4 +1,4 @@
-import { equals, utf8Encode } from '@flotilla/bytes';
+import { equals, utf8Encode } from '@flotilla/bytes/internal';
 import type { StateAnswer } from '@flotilla/client/internal/machine';
 import { invalidArgument, isFlotillaError, shown } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';

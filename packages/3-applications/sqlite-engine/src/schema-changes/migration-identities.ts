@@ -1,6 +1,6 @@
 // Derives from the text of a migration what `compareHistory` knows it by.
 import { createHash } from 'node:crypto';
-import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
 import type { MigrationIdentity, MigrationList, MigrationScript } from '@flotilla/tenants/internal';
 import { kindOf, tableOf } from '../sql/statement-kind.js';
 import { nameOf, tokensOf } from '../sql/tokens.js';
@@ -11,7 +11,7 @@ import { upPartOf } from './up-part.js';
 /** Release 0.8 takes both forms of "edited" for its own mark. */
 const MARK = /^[ \t]*--\s*flotilla:\s*(edited|reverted)\b(.*)$/gim;
 const ID = /\b[0-9a-f]{12}\b/g;
-/** Begins each row that this release writes into a history, with the name as JSON.  */
+/** Begins each row that this release writes into a history, with the name as JSON. */
 const HEADER = /^-- flotilla: ran (".*")\n/;
 /** These do not tell two changes of the schema apart. */
 const FILLERS: ReadonlySet<string> = new Set(['if', 'not', 'exists', 'unique', 'column', 'main', '.']);

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { CopyQuestion, CopyStep } from '../format/file-pieces.js';

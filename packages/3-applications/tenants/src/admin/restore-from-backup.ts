@@ -14,7 +14,7 @@ interface Source extends ExtractedTenant {
   readonly isTrialCopy: boolean;
 }
 
-/** Replaces a tenant's file and its timers in one step.  */
+/** Replaces a tenant's file and its timers in one step. */
 export async function restoreFromBackup(
   parts: CallerParts,
   key: string,

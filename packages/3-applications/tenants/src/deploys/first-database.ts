@@ -63,7 +63,7 @@ export class FirstDatabase {
     return this.#member.replicas.all().some(({ directory }) => !directory.isEmpty);
   }
 
-  /** Call it periodically. Never rejects.  */
+  /** Call it periodically. Never rejects. */
   async advance(): Promise<void> {
     const [{ node }, { hasCode, markFolder }] = [this.#member, this.#keeping];
     if (hasDatabases(node)) return await markFolder().catch(() => undefined);

@@ -43,9 +43,9 @@ export interface Release extends MigrationList {
   readonly legacyIds?: readonly number[];
   /** A digest of the code alone. Only its own member knows it. */
   readonly digest?: number;
-  /** The option `release`.  */
+  /** The option `release`. */
   readonly name?: string | undefined;
-  /** With `module`: its files, and the packages that those import.  */
+  /** With `module`: its files, and the packages that those import. */
   readonly files?: readonly ReleaseFile[] | undefined;
   /** A digest of the code without its packages. It is compared if the files are too many to tell. */
   readonly code?: number | undefined;

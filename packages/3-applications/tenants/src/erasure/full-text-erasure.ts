@@ -2,7 +2,7 @@
 import { decodeSessionResult } from '@flotilla/cluster/internal';
 import { invariant, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { decodeReply, isReturned, settle } from '@flotilla/machine-format/internal';
-import { decodeAnswer } from '@flotilla/protocol';
+import { decodeAnswer } from '@flotilla/protocol/internal';
 import { tenantName } from '../format/tenant-errors.js';
 import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantQueues } from '../leader/tenant-queues.js';

@@ -1,4 +1,4 @@
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { DEFAULT_MACHINE, partsOfQualifiedKey } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { headOfTenant, isPlainKey, NO_KEY } from '../format/tenant-record.js';

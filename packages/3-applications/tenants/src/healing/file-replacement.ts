@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { invariant, notReady } from '@flotilla/errors/internal';
 import { turn } from '@flotilla/runtime';

@@ -1,5 +1,5 @@
 // How the jobs that wait for one tenant are done together.
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
 import { exceedsWriteBudget, isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';

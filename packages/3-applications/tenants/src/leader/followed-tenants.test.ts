@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { addressOf } from '@flotilla/machine/internal';
 import { returned } from '@flotilla/machine-format/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';

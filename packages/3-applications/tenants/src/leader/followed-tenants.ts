@@ -1,7 +1,7 @@
 // `node:sqlite` does not tell which pages a query has read, so each followed query of a tenant runs again after any
 // change of its file. Those runs wait in the same queue as its commands. They therefore go there a few at a time, and
 // each batch is followed by a pause.
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
 import {
   digestOf,

@@ -4,7 +4,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { DatabaseMember } from '../tenant-member.js';
 
-/** The names of a member's functions, and the number and the checksum of its migrations.  */
+/** The names of a member's functions, and the number and the checksum of its migrations. */
 export interface CodeNames {
   readonly commands: readonly string[];
   readonly queries: readonly string[];

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';

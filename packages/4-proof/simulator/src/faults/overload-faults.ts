@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { Handshake } from '@flotilla/transport';
 import type { MessageSocket } from '@flotilla/transport/memory';
-import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
+import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { isListening, computerFault } from './define-fault.js';
 import type { Fault } from './fault.js';
 import type { Injection } from './injection.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import { Prng } from '@flotilla/runtime/virtual';

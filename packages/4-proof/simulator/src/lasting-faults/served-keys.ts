@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { isFlotillaError } from '@flotilla/errors';
 import { groupOfVshard, type RoutingTable, vshardOfKey } from '@flotilla/routing';

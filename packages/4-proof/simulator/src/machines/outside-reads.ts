@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { Prng } from '@flotilla/runtime/virtual';
 
 /** The clocks and random numbers of the platform, which differ between replicas. */

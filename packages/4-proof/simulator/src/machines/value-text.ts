@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { isBytes } from '@flotilla/errors/internal';
 
 const CHARACTERS_MAX = 400;

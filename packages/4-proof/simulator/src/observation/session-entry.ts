@@ -1,9 +1,9 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type Command, decodeSplitCommand } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { errorOfAnswer } from '@flotilla/protocol/internal';
 import { METADATA_GROUP, type Split } from '@flotilla/routing';
-import { decodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire/internal';
 import type { Observation } from './observation.js';
 
 /** A command of a data group, as a replica applied it. */

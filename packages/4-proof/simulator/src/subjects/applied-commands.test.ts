@@ -1,8 +1,14 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { type Command, SessionStateMachine } from '@flotilla/cluster';
 import { KvStateMachine } from '@flotilla/kv';
-import { encodeCommand, type Operation, putOperation, rangeOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, prefixRange } from '@flotilla/protocol/internal';
+import {
+  deleteRangeOperation,
+  encodeCommand,
+  type Operation,
+  prefixRange,
+  putOperation,
+  rangeOperation,
+} from '@flotilla/protocol/internal';
 import { Prng } from '@flotilla/runtime/virtual';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';

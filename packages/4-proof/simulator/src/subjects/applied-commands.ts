@@ -3,10 +3,11 @@ import {
   type Command,
   type CommandAnswer,
   decodeAnswer,
+  decodeCommand,
+  errorOfAnswer,
   type KeyValue,
   type OperationAnswer,
-} from '@flotilla/protocol';
-import { decodeCommand, errorOfAnswer } from '@flotilla/protocol/internal';
+} from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import {

@@ -1,6 +1,11 @@
 import { FlotillaClient } from '@flotilla/client';
-import { type Command, decodeAnswer, encodeCommand, type PutOperation } from '@flotilla/protocol';
-import { SHARDED_KEYSPACE } from '@flotilla/protocol/internal';
+import {
+  type Command,
+  decodeAnswer,
+  encodeCommand,
+  type PutOperation,
+  SHARDED_KEYSPACE,
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { ANY_VSHARD, CLIENT_ID_BYTES, encodeSessionEnvelope } from '@flotilla/wire/internal';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';

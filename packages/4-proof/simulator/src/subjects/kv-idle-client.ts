@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { ConnectedWatch, FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';

@@ -1,8 +1,8 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { KeyValuePair } from '@flotilla/client';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { KeyValuePair } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { keyValue } from '@flotilla/linearizability';
-import { putOperation } from '@flotilla/protocol';
+import { putOperation } from '@flotilla/protocol/internal';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Observation } from '../observation/observation.js';
 import { ClientHistory } from '../workload/client-history.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { keyValue } from '@flotilla/linearizability';

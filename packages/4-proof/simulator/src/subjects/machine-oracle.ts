@@ -1,8 +1,13 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeReply, settle } from '@flotilla/machine-format/internal';
 import { decodeEntry } from '@flotilla/machine/internal';
-import { decodeAnswer } from '@flotilla/protocol';
-import { type CallOperation, decodeCommand, errorOfAnswer, instanceOfHead } from '@flotilla/protocol/internal';
+import {
+  type CallOperation,
+  decodeAnswer,
+  decodeCommand,
+  errorOfAnswer,
+  instanceOfHead,
+} from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, isSame, type Key, type Outcome, outcomeText } from '../machines/call-outcome.js';
 import type { MachineModel } from '../machines/machine-model.js';

@@ -1,7 +1,7 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { type FlotillaClient, KeyValuePair, type WatchBatch, type WatchedEvent } from '@flotilla/client';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { type FlotillaClient, KeyValuePair, type WatchBatch, type WatchedEvent } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { putOperation } from '@flotilla/protocol';
+import { putOperation } from '@flotilla/protocol/internal';
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { Watcher } from '../workload/watcher.js';

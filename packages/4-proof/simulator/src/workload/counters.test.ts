@@ -1,5 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { type FlotillaClient, KeyValuePair } from '@flotilla/client';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { type FlotillaClient, KeyValuePair } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { KeyValuePair, type WatchBatch } from '@flotilla/client';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { KeyValuePair, type WatchBatch } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { expect, test } from 'vitest';
 import { ClientHistory } from './client-history.js';

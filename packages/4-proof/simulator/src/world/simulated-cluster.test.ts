@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { whyMisplaced } from '../liveness/placement.js';

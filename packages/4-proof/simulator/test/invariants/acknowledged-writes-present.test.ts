@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { acknowledgedWritesPresent } from '../../src/invariants/state-machine-rules.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ExactlyOnce } from '../../src/invariants/session-rules.js';

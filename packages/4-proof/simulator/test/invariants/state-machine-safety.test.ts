@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
 import { stateMachineSafety } from '../../src/invariants/state-machine-rules.js';
 import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';

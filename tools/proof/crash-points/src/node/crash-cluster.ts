@@ -2,15 +2,8 @@ import { FlotillaClient } from '@flotilla/client';
 import type { ClusterEvent, ClusterNodeConfig, StateMachine } from '@flotilla/cluster';
 import { equals } from '@flotilla/bytes';
 import type { Survival } from '@flotilla/storage/memory';
-import {
-  INVARIANTS,
-  type Observation,
-  ObservedCluster,
-  SimulatedCluster,
-  type SimulatedNode,
-  Story,
-} from '@flotilla/simulator';
-import { Counters, InvariantSet, kvApplication, unrest } from '@flotilla/simulator/internal';
+import { INVARIANTS, type Observation, SimulatedCluster, type SimulatedNode } from '@flotilla/simulator';
+import { Counters, InvariantSet, kvApplication, ObservedCluster, Story, unrest } from '@flotilla/simulator/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 
 /** Small, so that a scenario fills and reuses several segments. */

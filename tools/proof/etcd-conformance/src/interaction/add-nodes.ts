@@ -1,12 +1,5 @@
-import {
-  EMPTY_SNAPSHOT,
-  RawNode,
-  type RawNodeConfig,
-  type ReadOnlyOption,
-  type Snapshot,
-  type TraceSink,
-} from '@flotilla/raft-core';
-import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
+import { RawNode, type RawNodeConfig, type ReadOnlyOption, type Snapshot, type TraceSink } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION, EMPTY_SNAPSHOT } from '@flotilla/raft-core/internal';
 import {
   type Directive,
   DirectiveError,

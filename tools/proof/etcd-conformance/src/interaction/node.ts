@@ -1,5 +1,4 @@
 import {
-  asConfChangeV2,
   type ConfState,
   decodeConfChange,
   decodeConfChangeV2,
@@ -11,7 +10,7 @@ import {
   type RawNode,
   type Snapshot,
 } from '@flotilla/raft-core';
-import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
+import { asConfChangeV2, EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 
 /** Memory storage that always offers the latest snapshot of the node, regardless of compaction. */
 export class HistoryStorage extends MemoryStorage {

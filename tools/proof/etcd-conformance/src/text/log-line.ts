@@ -1,5 +1,4 @@
 import {
-  asConfChangeV2,
   type CampaignIgnored,
   type ConfChangeIgnored,
   type ConfState,
@@ -13,6 +12,7 @@ import {
   type TransferIgnored,
   type VoteCast,
 } from '@flotilla/raft-core';
+import { asConfChangeV2 } from '@flotilla/raft-core/internal';
 import type { LogLevel } from '../interaction/output.js';
 import { describeConfChange } from './conf-change.js';
 import { describeConfiguration, describeProgress } from './configuration.js';

@@ -1,5 +1,4 @@
 import {
-  asConfChangeV2,
   type ConfState,
   decodeConfChange,
   decodeConfChangeV2,
@@ -10,6 +9,7 @@ import {
   type Ready,
   type Snapshot,
 } from '@flotilla/raft-core';
+import { asConfChangeV2 } from '@flotilla/raft-core/internal';
 import { formatConfChanges } from './conf-change.js';
 import { describeTarget, entryTypeName, idList, messageTypeName, roleName } from './names.js';
 import { quoteBytes } from './quote.js';

@@ -1,4 +1,4 @@
-import { KeyValuePair, type WatchedEvent } from '@flotilla/client';
+import { KeyValuePair, type WatchedEvent } from '@flotilla/client/internal';
 import { sleep, until } from '@flotilla/fleet';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Prng } from '@flotilla/runtime/virtual';

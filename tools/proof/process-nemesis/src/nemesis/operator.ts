@@ -1,4 +1,4 @@
-import { FlotillaAdmin, type MemberReport } from '@flotilla/client';
+import { FlotillaAdmin, type MemberReport } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { sleep } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';

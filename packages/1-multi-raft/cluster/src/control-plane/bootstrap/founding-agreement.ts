@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import { CLUSTER_ID_BYTES } from '@flotilla/wire/internal';
 import { joinRejected } from '../metadata/cluster-errors.js';

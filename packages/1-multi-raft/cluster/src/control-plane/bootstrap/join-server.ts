@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { METADATA_GROUP, nodeOfIncarnation } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import type { Catalog } from '@flotilla/storage';
 import { describe, expect, test } from 'vitest';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';

@@ -1,6 +1,14 @@
 import { sum } from '@flotilla/bytes/internal';
-import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
-import { isHeavy, type LoadThresholds, nodesInState, planLoadExchange } from '@flotilla/routing/internal';
+import {
+  isHeavy,
+  type LeaderTransfer,
+  type LedGroup,
+  type LoadThresholds,
+  METADATA_GROUP,
+  nodesInState,
+  planLeaderTransfers,
+  planLoadExchange,
+} from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';

@@ -1,6 +1,13 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { initialRoutingTable, planReplicaMoves, type ReplicaPlanInput } from '@flotilla/routing';
-import { blockedRemovals, nodesInState, targetsAfter, withNodeState } from '@flotilla/routing/internal';
+import {
+  blockedRemovals,
+  initialRoutingTable,
+  nodesInState,
+  planReplicaMoves,
+  type ReplicaPlanInput,
+  targetsAfter,
+  withNodeState,
+} from '@flotilla/routing/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fiveServers, withTarget } from '../../../test/sample-metadata.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, isBytes } from '@flotilla/errors/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { nodeStops } from '../../host/errors.js';

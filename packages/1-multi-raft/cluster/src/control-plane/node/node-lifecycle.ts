@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeMemory } from '@flotilla/routing';

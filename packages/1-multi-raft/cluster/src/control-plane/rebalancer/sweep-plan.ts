@@ -1,10 +1,13 @@
-import { METADATA_GROUP, placementObstacles, type PlannedMove, type ReplicaPlanInput } from '@flotilla/routing';
 import {
   blockedRemovals,
   membersWithoutSpace,
+  METADATA_GROUP,
   nodesInState,
+  placementObstacles,
+  type PlannedMove,
   type PlanScope,
   ReplicaPlan,
+  type ReplicaPlanInput,
 } from '@flotilla/routing/internal';
 import type { NodeReport } from '@flotilla/wire/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';

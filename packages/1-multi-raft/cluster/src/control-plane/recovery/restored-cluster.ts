@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, type KeyspaceMove, METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import { createRoutingTable, EMPTY_TOPOLOGY, votersAtRest, withNode } from '@flotilla/routing/internal';

@@ -1,13 +1,6 @@
 import { invariant } from '@flotilla/errors';
-import {
-  type ConfState,
-  EMPTY_HARD_STATE,
-  type Entry,
-  type HardState,
-  type Snapshot,
-  type Storage,
-} from '@flotilla/raft-core';
-import { countWithin, EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
+import type { ConfState, Entry, HardState, Snapshot, Storage } from '@flotilla/raft-core';
+import { countWithin, EMPTY_CONFIGURATION, EMPTY_HARD_STATE } from '@flotilla/raft-core/internal';
 import type { RecoveredGroup, SnapshotMark } from '@flotilla/storage';
 import { PackedEntries } from '@flotilla/storage/engine';
 

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
+import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';
 import { HIGHER_ID_WAIT_MS } from './link-dialling.js';

@@ -1,6 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, type Hello } from '@flotilla/wire';
+import { decodeHello, type Hello } from '@flotilla/wire/internal';
 import { GuestConnections } from './guest-connections.js';
 import { unexpected } from './link-errors.js';
 import type { MemberConnection } from './member-connection.js';

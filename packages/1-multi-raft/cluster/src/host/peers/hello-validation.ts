@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import {
   type FlotillaError,
   incompatibleVersion,

@@ -1,6 +1,6 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { ConnectionFlow } from '@flotilla/transport';
-import { encodeHostHeartbeat } from '@flotilla/wire';
+import { encodeHostHeartbeat } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import { HostLiveness, type LivenessTiming } from './host-liveness.js';
 

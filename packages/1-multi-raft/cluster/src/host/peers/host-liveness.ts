@@ -1,7 +1,12 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ConnectionFlow } from '@flotilla/transport';
-import { encodeHostHeartbeat, FrameKind, frameKind, type HostHeartbeat } from '@flotilla/wire';
-import { decodeHostHeartbeat } from '@flotilla/wire/internal';
+import {
+  decodeHostHeartbeat,
+  encodeHostHeartbeat,
+  frameKind,
+  FrameKind,
+  type HostHeartbeat,
+} from '@flotilla/wire/internal';
 import { RecentDurations } from '../async/recent-durations.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 import type { PeerLinks } from './peer-links.js';

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, type Hello } from '@flotilla/wire';
+import { decodeHello, type Hello } from '@flotilla/wire/internal';
 import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';
 import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';

@@ -1,8 +1,17 @@
-import { toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
-import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
-import { hasCapability, HELLO_BYTES_MAX, levelCapabilities } from '@flotilla/wire/internal';
+import {
+  decodeHello,
+  decodeRefusal,
+  encodeHello,
+  encodeRefusal,
+  hasCapability,
+  type Hello,
+  HELLO_BYTES_MAX,
+  levelCapabilities,
+  WIRE_VERSIONS,
+} from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
   startedElsewhere,

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { FrameKind } from '@flotilla/wire';
+import { FrameKind } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import { LinkWorld } from '../../../test/world/link-world.js';
 

@@ -1,6 +1,8 @@
 import { ByteReader, ByteWriter, type Codec, concat, MalformedBytes } from '@flotilla/bytes/internal';
-import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 import {
+  decodeError,
+  encodeError,
+  FlotillaError,
   incompatibleVersion,
   malformedFrame,
   timedOut,

@@ -5,7 +5,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import type { IncomingStream } from '@flotilla/transport';
-import { encodeSnapshotStreamHeader } from '@flotilla/wire';
+import { encodeSnapshotStreamHeader } from '@flotilla/wire/internal';
 import { describe, expect, test, vi } from 'vitest';
 import { HostedGroups } from '../group-set/hosted-groups.js';
 import type { PeerEvents } from '../peers/peer-network.js';

@@ -1,7 +1,7 @@
 // An entry that a leader computes for the requests of several sessions. It holds their results, and one command.
 import { type Codec, decode, embedded, encode, list, prefixed, rest, struct, u8 } from '@flotilla/bytes/internal';
 import { malformed, malformedFrame } from '@flotilla/errors/internal';
-import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionCommand } from '@flotilla/wire';
+import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionCommand } from '@flotilla/wire/internal';
 
 /** First byte in the log. It shares its numbers with the forms of wire's session envelope, which cannot decode it. */
 const JOINT = 131;

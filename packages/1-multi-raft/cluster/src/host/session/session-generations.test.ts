@@ -1,4 +1,4 @@
-import { ByteReader, toHex } from '@flotilla/bytes';
+import { ByteReader, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { ANY_VSHARD, CallerSession, encodeSessionEnvelope } from '@flotilla/wire/internal';

@@ -1,4 +1,4 @@
-import { concat, toHex } from '@flotilla/bytes';
+import { concat, toHex } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 
 const OK = 0;

@@ -1,7 +1,7 @@
 import { encode, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
-import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire/internal';
 import { applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
 import type { Erasable } from '../erasable.js';
 import type { RunningAhead } from '../running-ahead.js';

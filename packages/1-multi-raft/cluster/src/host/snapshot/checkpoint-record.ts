@@ -1,6 +1,6 @@
 import { type Codec, struct, utf8, varint, versioned } from '@flotilla/bytes/internal';
 import type { SnapshotMark } from '@flotilla/storage';
-import { readConfState, writeConfState } from '@flotilla/wire';
+import { readConfState, writeConfState } from '@flotilla/wire/internal';
 
 /** What a machine on disk stores with its state. A `SessionStateMachine` puts its sessions in front of it. */
 export interface CheckpointRecord {

@@ -1,8 +1,12 @@
 import { createMessage, type Message } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { ConnectionFlow } from '@flotilla/transport';
-import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
-import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
+import {
+  decodeSnapshotStreamAnswer,
+  encodeSnapshotStreamHeader,
+  type SnapshotStreamAnswer,
+  type SnapshotStreamHeader,
+} from '@flotilla/wire/internal';
 import { asError } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { TransferProgress } from './catch-up-pace.js';

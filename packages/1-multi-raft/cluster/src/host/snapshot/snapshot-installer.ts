@@ -1,10 +1,20 @@
-import { encodeError, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { malformedFrame, overloaded, toFlotillaError } from '@flotilla/errors/internal';
+import {
+  encodeError,
+  type FlotillaError,
+  isFlotillaError,
+  malformedFrame,
+  overloaded,
+  toFlotillaError,
+} from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
-import { encodeSnapshotStreamAnswer, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
-import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
+import {
+  decodeSnapshotStreamHeader,
+  encodeSnapshotStreamAnswer,
+  type SnapshotStreamAnswer,
+  type SnapshotStreamHeader,
+} from '@flotilla/wire/internal';
 import { KeyedMutex, Semaphore } from '../async/task-queues.js';
 import { asError, groupNotFound, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';

@@ -1,5 +1,10 @@
-import { decodeError, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, unexpectedResponse } from '@flotilla/errors/internal';
+import {
+  decodeError,
+  type FlotillaError,
+  isFlotillaError,
+  notReady,
+  unexpectedResponse,
+} from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import type { StoredSnapshot } from '@flotilla/storage';

@@ -1,4 +1,5 @@
-import { connectKvClient, type SimulatedNode } from '@flotilla/simulator';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { connectKvClient } from '@flotilla/simulator/internal';
 import { expect, GROUP } from './scenario-run.js';
 import type { Scenarios } from './scenario.js';
 

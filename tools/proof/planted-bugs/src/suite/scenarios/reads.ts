@@ -1,4 +1,5 @@
-import { connectKvClient, type SimulatedNode } from '@flotilla/simulator';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { connectKvClient } from '@flotilla/simulator/internal';
 import { putEntry } from './kv-operations.js';
 import { expect, GROUP, idOf, isLogWrite, progressOf, type ScenarioRun, statusOf } from './scenario-run.js';
 import { NO_COMPACTION, type Scenarios } from './scenario.js';

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { SimulatedNode } from '@flotilla/simulator';
 import { GROUP, idOf, type ScenarioRun } from './scenario-run.js';

@@ -1,14 +1,14 @@
 export type { CommandContext, EffectContext, EffectOptions, QueryContext, Receiver } from './contexts.js';
-export {
-  type AnyMachine,
-  type ArgumentSchemas,
-  defineMachine,
-  type Indexes,
-  type Machine,
-  type MachineDefinition,
-  type StandIns,
-  type StateOf,
-} from './define-machine.js';
+export { defineMachine } from './define-machine.js';
+export type {
+  AnyMachine,
+  ArgumentSchemas,
+  Indexes,
+  Machine,
+  MachineDefinition,
+  StandIns,
+  StateOf,
+} from './machine-types.js';
 export type {
   CommandOptions,
   FailedTimer,

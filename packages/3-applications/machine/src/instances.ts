@@ -2,7 +2,7 @@ import type { BasicCalls, CallGate, Instances } from '@flotilla/client/internal'
 import { type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { MemberCaller } from './caller/member-caller.js';
-import type { AnyMachine } from './define-machine.js';
+import type { AnyMachine } from './machine-types.js';
 import { level3Reader } from './migrations/caller-reader.js';
 
 /**

@@ -7,7 +7,7 @@ export { memberOf } from './member.js';
 export type { CallDispatcher } from './call-dispatcher.js';
 export { dispatcherOf, groupsOfMachine, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
-export type { Commands, Effects, Queries } from './define-machine.js';
+export type { Commands, Effects, Queries } from './machine-types.js';
 export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry, type Put } from './instance/change-entry.js';
 export { parametersInText } from './instance/parameters.js';

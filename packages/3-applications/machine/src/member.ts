@@ -4,7 +4,7 @@ import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { TenantCopies } from './databases/tenant-copies.js';
-import type { AnyMachine } from './define-machine.js';
+import type { AnyMachine } from './machine-types.js';
 import { instancesOf } from './instances.js';
 import { type MemberChanges, memberChangesOf } from './member-changes.js';
 import type { Machines, MachinesByName } from './named-machines.js';

@@ -1,6 +1,7 @@
 import { badArgument, check, invalidArgument, record } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
-import { type AnyMachine, checkMachine, isMachine } from './define-machine.js';
+import { checkMachine, isMachine } from './define-machine.js';
+import type { AnyMachine } from './machine-types.js';
 
 /**
  * Results of `defineMachine` or `defineDatabase`, by the names under which clients call them and their instances are

@@ -1,7 +1,7 @@
 import type { KvGroups } from '@flotilla/kv';
 import { extensibleOf, groupsWithCalls } from '@flotilla/kv/internal/endpoint';
 import { CallDispatcher } from './call-dispatcher.js';
-import type { AnyMachine } from './define-machine.js';
+import type { AnyMachine } from './machine-types.js';
 import { machinesByName, type MachinesByName } from './named-machines.js';
 import type { TimerOptions } from './replica/machine-handler.js';
 

@@ -26,7 +26,7 @@ import {
   type ShapedState,
   thrownBy,
 } from '@flotilla/machine-format/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { MachineCode } from '../instance/machine-code.js';
 import { timeAfter } from '../instance/instance-time.js';
 

@@ -6,7 +6,7 @@ import { checkSize, invalidArgument, invariant } from '@flotilla/errors/internal
 import { decodeValue, encodeValue, timeOfTimer, workOfTimer } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { CommandContext } from '../contexts.js';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { runContext } from '../instance/run-context.js';
 import { isItemId, messageOf } from '../outbox/outgoing.js';
 

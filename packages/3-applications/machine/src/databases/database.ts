@@ -1,7 +1,8 @@
 // A database is a machine whose instances are files. This package knows its name and the names of its functions, so
 // that members agree on who runs it. `@flotilla/tenants` runs its calls.
 import type { TenantTypes } from '@flotilla/client';
-import { type AnyMachine, defineMachine, type Effects } from '../define-machine.js';
+import { defineMachine } from '../define-machine.js';
+import type { AnyMachine, Effects } from '../machine-types.js';
 
 /** Marks the result of `defineDatabase`, also one from another copy of this package. */
 export const DATABASE: unique symbol = Symbol.for('flotilla.database');

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type InstanceState, isReturned, settle, takenByTimer } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { NO_VALUES, type IndexValues } from '../indexes/index-code.js';
 import type { Run } from '../instance/machine-code.js';
 import { type Circumstances, runContext } from '../instance/run-context.js';

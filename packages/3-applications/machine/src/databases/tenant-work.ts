@@ -15,7 +15,7 @@ import {
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call } from '@flotilla/protocol/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { timeAfter } from '../instance/instance-time.js';
 import { PendingChanges } from '../instance/pending-changes.js';
 import { BATCH_BYTES, BatchRunner, type Message, type MessagesRun, type Plan } from '../leader/batch-runner.js';

@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes/internal';
 import { checkSize, limitExceeded } from '@flotilla/errors/internal';
 import { asUser, kindOf } from '@flotilla/machine-format/internal';
 import { encodeParts, VALUE_END } from '@flotilla/protocol/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { checksumOf, signatureOf } from './text-signature.js';
 
 /** The encoded value of one entry. With the longest key of an instance, it fits into a key of the store. */

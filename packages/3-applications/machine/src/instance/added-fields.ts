@@ -10,7 +10,8 @@ import {
   type ShapedState,
   unnotedFields,
 } from '@flotilla/machine-format/internal';
-import { type AnyMachine, firstInitialOf } from '../define-machine.js';
+import { firstInitialOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { fieldsOf, type InitialField } from './generated-fields.js';
 
 /** `initial` is called this many times to find what it generates. A coin's toss is missed in 1 of 4,000 runs. */

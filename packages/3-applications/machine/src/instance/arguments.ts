@@ -3,7 +3,7 @@ import { describeIssues, verdictNow } from '@flotilla/client/internal/machine';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { asUser, decodeValue } from '@flotilla/machine-format/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 
 /**
  * The arguments of a call, as its function gets them: those that the schema gives, if there is one.

@@ -15,7 +15,8 @@ import {
   thrownBy,
 } from '@flotilla/machine-format/internal';
 import type { QueryContext } from '../contexts.js';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
 import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';

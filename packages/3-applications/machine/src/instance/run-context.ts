@@ -1,7 +1,7 @@
 import { badArgument } from '@flotilla/errors/internal';
 import { kindOf, storedCallOf, workOfTimer } from '@flotilla/machine-format/internal';
 import type { CommandContext } from '../contexts.js';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import { argumentsTaken, parametersOfCommand } from './parameters.js';

@@ -1,5 +1,5 @@
 import type { LegacyReaderOf } from '../caller/member-caller.js';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { FollowedState } from './followed-state.js';
 import { decodeLegacyHead } from './formats.js';
 import { shapedCopyOf } from './machine-runner.js';

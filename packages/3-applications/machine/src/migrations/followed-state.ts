@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes/internal';
 import type { ReadKey } from '@flotilla/machine-format/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { type LegacyHead, partSuffix } from './formats.js';
 import { type Loaded, MachineRunner } from './machine-runner.js';
 

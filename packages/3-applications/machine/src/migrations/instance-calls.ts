@@ -2,7 +2,7 @@ import { crc32c, equals } from '@flotilla/bytes';
 import type { KvStore } from '@flotilla/kv';
 import { encodeValue } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { changesOf } from './changes.js';
 import { decodeLegacyCall, INLINE_BYTES_MAX, type LegacyCall, type LegacyHead, STATE_BYTES_MAX } from './formats.js';
 import { type Loaded, MachineRunner } from './machine-runner.js';

@@ -19,7 +19,8 @@ import {
 import { Prng } from '@flotilla/runtime/internal';
 import { current, isDraft } from 'mutative';
 import type { CommandContext } from '../contexts.js';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { changesOf } from './changes.js';
 import { CopyOnWrite, type Draft, draftOfOwn } from './draft.js';
 import { callSuffix, decodeLegacyCall, type LegacyCall, type LegacyHead, partCount, partSuffix } from './formats.js';

@@ -5,7 +5,8 @@ import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal
 import { type Backoff, backoffMs, onAbort, withDeadline } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
 import { isDatabase } from '../databases/database.js';
-import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine, Effects } from '../machine-types.js';
 import { failureOf, fieldOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { missingParameter } from '../instance/parameters.js';

@@ -7,7 +7,8 @@ import {
   kindOf,
   type StoredOutboxItem,
 } from '@flotilla/machine-format/internal';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
 import { readsArgument } from '../instance/parameters.js';
 

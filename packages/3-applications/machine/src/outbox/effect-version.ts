@@ -1,4 +1,4 @@
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { parametersOfEffect } from '../instance/parameters.js';
 
 /** The function that runs an effect. */

@@ -2,7 +2,7 @@ import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import type { Runtime } from '@flotilla/runtime';
-import type { Effects } from '../define-machine.js';
+import type { Effects } from '../machine-types.js';
 import type { TenantRoute } from '../databases/tenant-route.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';

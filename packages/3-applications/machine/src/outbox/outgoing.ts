@@ -23,7 +23,7 @@ import {
   type ValueLimit,
 } from '@flotilla/machine-format/internal';
 import type { EffectOptions, Receiver } from '../contexts.js';
-import type { AnyMachine } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import type { Put } from '../instance/change-entry.js';
 import { argumentsTaken, parametersOfCommand, parametersOfEffect } from '../instance/parameters.js';
 

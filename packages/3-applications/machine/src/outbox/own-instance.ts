@@ -4,7 +4,8 @@ import { aborted, type ErrorCode, isFlotillaError, overloaded } from '@flotilla/
 import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call, encodeBatch } from '@flotilla/protocol/internal';
 import { type Runtime, turn } from '@flotilla/runtime';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import { failureOf } from '../instance/failure.js';
 import { whenUnhandled } from './unhandled-refusals.js';
 import { watched } from './watched-promise.js';

@@ -1,7 +1,8 @@
 import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { versionsOf } from '../define-machine.js';
+import type { AnyMachine } from '../machine-types.js';
 import type { MachinesByName } from '../named-machines.js';
 import { type Code, CodeChoice } from './code-choice.js';
 import { ALL_MACHINES, type MachineFacts } from './code-exchange.js';

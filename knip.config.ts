@@ -14,16 +14,16 @@ const manifestAt = (path: string): Manifest => JSON.parse(readFileSync(path, 'ut
 /** Besides `flotilla.entries` of package.json: what a test, a script or a benchmark bundles or starts by itself. */
 const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'apps/playground': ['src/main.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
-  'packages/3-applications/flotilla': [
+  'packages/6-entry/flotilla': [
     'e2e/{chat,counting}-program.mjs',
     'e2e/tenants-program.mjs',
     'e2e/soak/member-program.mjs',
   ],
-  'packages/2-store/node': ['build-console.mjs'],
-  'packages/1-multi-raft/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
-  'packages/3-applications/sqlite': ['test/testdata/write-single-databases.mjs'],
-  'packages/3-applications/sqlite-engine': ['build-thread.mjs', 'src/threads/thread-main.ts!'],
-  'packages/1-multi-raft/storage-node': ['test/{appending,owning}-child.ts'],
+  'packages/4-applications/node': ['build-console.mjs'],
+  'packages/2-multi-raft/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
+  'packages/4-applications/sqlite': ['test/testdata/write-single-databases.mjs'],
+  'packages/4-applications/sqlite-engine': ['build-thread.mjs', 'src/threads/thread-main.ts!'],
+  'packages/2-multi-raft/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],
   'tools/proof/planted-bugs': ['src/suite/suite.ts!'],
   'tools/proof/simulate': ['test/testdata/hashes.ts'],
@@ -38,8 +38,8 @@ const FOR_EXAMPLES = [/^@flotilla\/(fleet|client|cluster|kv|runtime|storage-brow
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {
   'apps/playground': ['@fontsource-variable/inter'],
-  'packages/4-proof/linearizability': ['@flotilla/bytes'],
-  'packages/2-store/node': ['@flotilla/console'],
+  'packages/5-proof/linearizability': ['@flotilla/bytes'],
+  'packages/4-applications/node': ['@flotilla/console'],
 };
 
 const workspaces = globSync('{packages/*,apps,tools,tools/proof}/*/package.json').map((path) => {

@@ -33,9 +33,9 @@ const CHECKS = 'tools/checks/test/**';
 /** Tests of code whose result depends on the runtime: its clocks, text, cryptography, WebAssembly and ports. */
 const DIFFERS_BY_RUNTIME = [
   'packages/*/{bytes,runtime,transport-message-port}/**/*.test.ts',
-  'packages/2-store/client/src/json-lines/read-source.test.ts',
-  'packages/4-proof/testing/src/local-cluster.test.ts',
-  'packages/1-multi-raft/transport/src/proof/*.test.ts',
+  'packages/3-store/client/src/json-lines/read-source.test.ts',
+  'packages/5-proof/testing/src/local-cluster.test.ts',
+  'packages/2-multi-raft/transport/src/proof/*.test.ts',
   'packages/*/*/src/golden.test.ts',
 ];
 
@@ -45,7 +45,7 @@ const DIFFERS_BY_RUNTIME = [
  */
 const REPEATED = isFiltered
   ? ['packages/*/*/{src,test}/**/*.test.ts']
-  : [...DIFFERS_BY_RUNTIME, ...(isFull ? ['packages/1-multi-raft/raft-core/{src,test}/**/!(*.slow).test.ts'] : [])];
+  : [...DIFFERS_BY_RUNTIME, ...(isFull ? ['packages/2-multi-raft/raft-core/{src,test}/**/!(*.slow).test.ts'] : [])];
 
 /**
  * A worker holds all sources and results. With V8's defaults, the buffers of the tests make it mark them every few
@@ -113,16 +113,16 @@ const deno = unitTests('deno', {
   include: [
     '**/*.deno.test.ts',
     'packages/*/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
-    'packages/2-store/node/src/http/http-drain.test.ts',
-    'packages/2-store/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
-    'packages/1-multi-raft/quic-transport-ponyfill/test/*.test.ts',
-    'packages/3-applications/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
-    'packages/3-applications/sqlite/test/{commands,convert,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
+    'packages/4-applications/node/src/http/http-drain.test.ts',
+    'packages/4-applications/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
+    'packages/2-multi-raft/quic-transport-ponyfill/test/*.test.ts',
+    'packages/4-applications/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
+    'packages/4-applications/sqlite/test/{commands,convert,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
     ...REPEATED,
   ],
   exclude: [
     'packages/*/{storage-browser,flotilla}/**',
-    'packages/2-store/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
+    'packages/4-applications/node/**/!(http-drain|backup-tools|stores|typed-time).test.ts',
     // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
     ...(isFull ? [] : ['**/lossy-conformance.*']),
   ],
@@ -135,9 +135,9 @@ const chromium = (executablePath: string): Project =>
     exclude: [
       'packages/*/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
       // A page cannot set the header Origin.
-      'packages/2-store/http/test/origins.test.ts',
+      'packages/3-store/http/test/origins.test.ts',
     ],
-    globalSetup: ['packages/1-multi-raft/quic-transport-ponyfill/test/browser-servers.ts'],
+    globalSetup: ['packages/2-multi-raft/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {
       enabled: true,
       headless: true,

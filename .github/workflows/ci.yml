@@ -22,9 +22,9 @@ env:
   FLOTILLA_ALLOWED_SKIPS: |
     apps/server/e2e/disk.test.ts > a server reports its full disk
     apps/server/e2e/waiting.test.ts > a disk that is not mounted
-    packages/3-applications/flotilla/e2e/bucket-backups.test.ts
-    packages/1-multi-raft/storage-node/src/full-disk.slow.test.ts
-    packages/1-multi-raft/storage-node/src/folder-lock.slow.node.test.ts > containers that share a volume
+    packages/6-entry/flotilla/e2e/bucket-backups.test.ts
+    packages/2-multi-raft/storage-node/src/full-disk.slow.test.ts
+    packages/2-multi-raft/storage-node/src/folder-lock.slow.node.test.ts > containers that share a volume
     tools/checks/test/ci.test.mjs > actionlint
 
 jobs:

@@ -15,7 +15,7 @@ const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
     ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'sqlite', 'testing', 'tokens'].map(
-      (name) => [name, `packages/3-applications/flotilla/dist/${name}${extension}`],
+      (name) => [name, `packages/6-entry/flotilla/dist/${name}${extension}`],
     ),
   );
 /**
@@ -23,8 +23,8 @@ const entries = (extension) =>
  * to the user's runtime or bundler, by the `imports` of the root package.json.
  */
 const ENGINE_LOADERS = {
-  'chunks/load-engine': 'packages/3-applications/sqlite-engine/dist/temporary/index.js',
-  'chunks/load-engine-browser': 'packages/3-applications/sqlite-engine/dist/temporary/browser.js',
+  'chunks/load-engine': 'packages/4-applications/sqlite-engine/dist/temporary/index.js',
+  'chunks/load-engine-browser': 'packages/4-applications/sqlite-engine/dist/temporary/browser.js',
 };
 const engineByCondition = {
   name: 'engine-by-condition',

@@ -10,7 +10,7 @@ interface AllowedSkip {
 /** Any other skipped test fails CI: a check must not pass because its tool or its data is missing. */
 const ALLOWED_SKIPS: readonly AllowedSkip[] = [
   {
-    file: 'packages/1-multi-raft/storage-node/src/full-disk.slow.test.ts',
+    file: 'packages/2-multi-raft/storage-node/src/full-disk.slow.test.ts',
     title: 'btrfs',
     reason: 'The kernel may lack btrfs or loop devices, and CI cannot install those.',
   },

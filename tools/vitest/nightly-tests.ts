@@ -10,15 +10,15 @@ export const NIGHTLY_TESTS: readonly string[] = [
   'apps/server/e2e/{certificates,kubernetes,lock-command,memory,slow-links,spiffe}.test.ts',
   // CI keeps upgrade, library-upgrade and quic.
   'apps/server/e2e/{sqlite-upgrade,quic-upgrade,mixed-transports}.test.ts',
-  'packages/3-applications/sqlite/test/beside-plain-sqlite.slow.test.ts',
+  'packages/4-applications/sqlite/test/beside-plain-sqlite.slow.test.ts',
   // CI keeps streamed-snapshots and the members on small disks of tenant-room.
-  'packages/3-applications/flotilla/e2e/full-disks.test.ts',
+  'packages/6-entry/flotilla/e2e/full-disks.test.ts',
   // CI keeps rooms.
   'examples/rooms/{faults,host,sync}.test.ts',
   // CI keeps the nemesis of tenants.
   'tools/proof/process-nemesis/e2e/{http,nemesis}.test.ts',
   // CI keeps simulate, the subjects of tenants and deploys, and its step `simulator`.
-  'packages/4-proof/simulator/src/{abandoned-leases,elections,faults,graphs,lasting-faults,machines,slow-links}/*.slow.*',
-  'packages/4-proof/simulator/src/subjects/{backup-subject,disk-subject,machine-subject,restored-copy,search-subject,subject}.slow.test.ts',
+  'packages/5-proof/simulator/src/{abandoned-leases,elections,faults,graphs,lasting-faults,machines,slow-links}/*.slow.*',
+  'packages/5-proof/simulator/src/subjects/{backup-subject,disk-subject,machine-subject,restored-copy,search-subject,subject}.slow.test.ts',
   'tools/proof/simulate/test/engines.slow.node.test.ts',
 ];

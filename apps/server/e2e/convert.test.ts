@@ -5,7 +5,7 @@ import { commandLine, freePort, repository, temporaryFolder } from '@flotilla/fl
 import { expect, test } from 'vitest';
 import { ExitCode } from '../src/errors/exit-code.js';
 
-const ARCHIVE = join(repository, 'packages/3-applications/sqlite/test/testdata/single-databases.tar.gz');
+const ARCHIVE = join(repository, 'packages/4-applications/sqlite/test/testdata/single-databases.tar.gz');
 const PROGRAM = join(repository, 'apps/server/bin/flotilla.js');
 
 test.for(['node', 'deno'] as const)(

@@ -12,8 +12,8 @@ const FILES = { mutative: 'mutative/dist/mutative.cjs.development.js' };
 
 /** The threads of tenants run from one script, which the build makes. It takes the place of their sources. */
 const THREAD_SCRIPT = {
-  source: 'packages/3-applications/sqlite-engine/src/threads/thread-source.ts',
-  built: 'packages/3-applications/sqlite-engine/dist/threads/thread-source.js',
+  source: 'packages/4-applications/sqlite-engine/src/threads/thread-source.ts',
+  built: 'packages/4-applications/sqlite-engine/dist/threads/thread-source.js',
   replaces: /\/threads\/(thread-main|imported-module)\.ts$/,
 };
 

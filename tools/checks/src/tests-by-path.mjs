@@ -3,10 +3,10 @@
 import { posix } from 'node:path';
 
 const server = (...names) => names.map((name) => `apps/server/e2e/${name}.test.ts`);
-const library = (...names) => names.map((name) => `packages/3-applications/flotilla/e2e/${name}.test.ts`);
+const library = (...names) => names.map((name) => `packages/6-entry/flotilla/e2e/${name}.test.ts`);
 const playground = (...names) => names.map((name) => `apps/playground/e2e/${name}.test.ts`);
 const checks = (...names) => names.map((name) => `tools/checks/test/${name}.test.mjs`);
-const SIMULATOR = 'packages/4-proof/simulator/src/simulate.slow.test.ts';
+const SIMULATOR = 'packages/5-proof/simulator/src/simulate.slow.test.ts';
 
 /**
  * Changed paths, and the tests that they need besides those of their own package. The first row that matches counts.
@@ -15,28 +15,25 @@ export const TESTS_BY_PATH = [
   ['docs/{guide,reference}/**', [...checks('docs', 'install'), ...server('*-documented')]],
   ['{README.md,package.json,tools/build/**}', checks('docs', 'install', 'packages')],
   ['{docs/**,**/*.md}', checks('docs')],
-  ['packages/1-multi-raft/raft-core/**', [SIMULATOR, 'tools/proof/etcd-conformance/**']],
+  ['packages/2-multi-raft/raft-core/**', [SIMULATOR, 'tools/proof/etcd-conformance/**']],
   ['packages/*/{cluster,routing}/**', [SIMULATOR, ...server('members')]],
   ['packages/*/{storage,storage-node}/**', ['tools/proof/crash-points/**', ...server('disk')]],
   ['packages/*/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
   ['packages/*/{client/src/machine,machine-format}/**', ['examples/booking/**']],
   [
     'packages/*/{backups,node/src/backups,node/src/restore,tenants/src/backup,client/src/backup}/**',
-    [
-      'packages/3-applications/flotilla/test/automatic-backups*',
-      'packages/4-proof/simulator/src/subjects/database-subject*',
-    ],
+    ['packages/6-entry/flotilla/test/automatic-backups*', 'packages/5-proof/simulator/src/subjects/database-subject*'],
   ],
-  ['packages/2-store/client/src/{presence,lock}/**', ['examples/rooms/**']],
+  ['packages/3-store/client/src/{presence,lock}/**', ['examples/rooms/**']],
   ['examples/{assistant,rooms}/**', checks('docs')],
-  ['packages/2-store/client/**', server('clients', 'locks')],
+  ['packages/3-store/client/**', server('clients', 'locks')],
   [
     'packages/*/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
     [
       'tools/proof/crash-points/**',
-      'packages/3-applications/sqlite/test/tenant*',
-      'packages/4-proof/simulator/src/subjects/{tenant,deploy,database}-subject*',
-      'packages/3-applications/flotilla/test/databases*',
+      'packages/4-applications/sqlite/test/tenant*',
+      'packages/5-proof/simulator/src/subjects/{tenant,deploy,database}-subject*',
+      'packages/6-entry/flotilla/test/databases*',
       'examples/tracker/**',
       'examples/rooms/{rooms,sync}.test.ts',
       ...library('tenants', 'tenant-threads', 'console-tenants', 'followed-tenant'),
@@ -48,8 +45,8 @@ export const TESTS_BY_PATH = [
   ['packages/*/{tabs,storage-browser,transport-message-port}/**', library('tabs')],
   ['packages/*/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
   ['packages/*/*quic*/**', [...server('quic'), 'examples/three-runtimes/**']],
-  ['packages/2-store/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
-  ['packages/2-store/console/**', [...playground('console'), ...library('console-data')]],
+  ['packages/4-applications/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
+  ['packages/3-store/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],
   [

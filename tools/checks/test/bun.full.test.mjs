@@ -8,7 +8,7 @@ import { environment, projectWith } from '../src/user-computer.mjs';
 import { root } from '../src/workspace.mjs';
 
 const SUITES = ['node-files', 'open-node-storage'].map(
-  (name) => `./packages/1-multi-raft/storage-node/src/${name}.test.ts`,
+  (name) => `./packages/2-multi-raft/storage-node/src/${name}.test.ts`,
 );
 /** Prints the total that it finds, and then each total that the cluster has confirmed. */
 const MEMBER = `import { defineMachine, replicate } from 'flotilla';

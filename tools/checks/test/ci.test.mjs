@@ -26,13 +26,13 @@ describe('the full tests', () => {
   const stepNamed = (name) => FULL_STEPS.find((step) => step.name === name);
   const treeWith = (changes = {}) => ({
     commit: 'c0',
-    hashes: new Map(Object.entries({ 'packages/2-store/kv/src/a.ts': '1', 'docs/a.md': '1', ...changes })),
+    hashes: new Map(Object.entries({ 'packages/3-store/kv/src/a.ts': '1', 'docs/a.md': '1', ...changes })),
   });
 
   test.for([
     ['crash-points', { passed: true }, {}, 'green'],
-    ['crash-points', { passed: true }, { 'packages/2-store/kv/src/a.ts': '2' }, 'outdated'],
-    ['crash-points', { passed: true }, { 'packages/2-store/kv/src/new.ts': '1' }, 'outdated'],
+    ['crash-points', { passed: true }, { 'packages/3-store/kv/src/a.ts': '2' }, 'outdated'],
+    ['crash-points', { passed: true }, { 'packages/3-store/kv/src/new.ts': '1' }, 'outdated'],
     ['crash-points', { passed: true }, { 'docs/a.md': '2' }, 'green'],
     ['checks', { passed: true }, { 'docs/a.md': '2' }, 'outdated'],
     ['checks', { passed: false }, { 'docs/a.md': '2' }, 'failed'],
@@ -118,13 +118,13 @@ describe('the workflow', () => {
 
 describe('npm run check', () => {
   const [own, named, other] = [
-    'packages/2-store/client/test/a.slow.test.ts',
+    'packages/3-store/client/test/a.slow.test.ts',
     'apps/server/e2e/locks.test.ts',
     'apps/server/e2e/tls.test.ts',
   ];
 
   test.for([
-    ['packages/2-store/client/src/index.ts', { chosen: [own, named], uncovered: [] }],
+    ['packages/3-store/client/src/index.ts', { chosen: [own, named], uncovered: [] }],
     [other, { chosen: [other], uncovered: [] }],
     ['nx.json', { chosen: [], uncovered: ['nx.json'] }],
   ])('chooses the tests for a change of %s', ([path, expected]) => {

@@ -90,9 +90,9 @@ const REAL_TIME = [
 
 /** The files that may match `REAL_TIME`, and why. */
 const MAY_USE_REAL_TIME = {
-  'packages/5-basics/runtime/test/real-io.ts': 'it is what the other tests use instead',
-  'packages/5-basics/runtime/test/stepped-runtime.ts': 'it yields to real I/O between steps, and measures nothing',
-  'packages/4-proof/simulator/src/machines/outside-reads.test.ts': 'it checks that a read of the clock is reported',
+  'packages/1-basics/runtime/test/real-io.ts': 'it is what the other tests use instead',
+  'packages/1-basics/runtime/test/stepped-runtime.ts': 'it yields to real I/O between steps, and measures nothing',
+  'packages/5-proof/simulator/src/machines/outside-reads.test.ts': 'it checks that a read of the clock is reported',
 };
 
 const fastTestLines = (isExcepted) =>

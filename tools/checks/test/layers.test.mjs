@@ -80,6 +80,17 @@ describe.each(projects(['packages']))('$folder', ({ folder, name, manifest }) =>
   });
 });
 
+test('a family depends only on families with a lower number', () => {
+  const familyOf = (folder) => Number.parseInt(folder.split('/')[1], 10);
+  const families = new Map(projects(['packages']).map(({ name, folder }) => [name, familyOf(folder)]));
+  const upwards = projects(['packages']).flatMap(({ name, folder, manifest }) =>
+    Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies, ...manifest.optionalDependencies })
+      .filter((other) => families.get(other) > familyOf(folder))
+      .map((other) => `${name} > ${other}`),
+  );
+  expect([[...new Set(families.values())].toSorted(), upwards]).toEqual([[1, 2, 3, 4, 5, 6], []]);
+});
+
 test('a package imports others by name, not by path', () => {
   const isPath = (target) => /^(packages|apps|tools)\//.test(target);
   expect(imports.filter(({ folder, target }) => isPath(target) && !target.startsWith(`${folder}/`))).toEqual([]);
@@ -115,8 +126,8 @@ test('installing the client brings no code of a server, and the protocol no tran
 });
 
 test('only the files that assemble machines import the code of cluster level 3', () => {
-  const isLegacy = (path) => path.startsWith('packages/3-applications/machine/src/migrations/');
-  const found = importsOf('packages/3-applications/machine/src/').filter(
+  const isLegacy = (path) => path.startsWith('packages/4-applications/machine/src/migrations/');
+  const found = importsOf('packages/4-applications/machine/src/').filter(
     ({ file, target }) => isLegacy(target) && !isLegacy(file),
   );
   expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
@@ -126,12 +137,15 @@ test('only the files that assemble machines import the code of cluster level 3',
   ]);
 });
 
-test.each(['host', 'standalone', 'control-plane'])('cluster/src/%s imports only itself and the host', (name) => {
-  const outside = new RegExp(`^packages/1-multi-raft/cluster/src/(?!host/|${name}/)`);
-  expect(importsOf(`packages/1-multi-raft/cluster/src/${name}/`).filter(({ target }) => outside.test(target))).toEqual(
-    [],
-  );
-});
+test.each(['host', 'standalone', 'control-plane'])(
+  'cluster/src/%s imports only itself, the host and migrations',
+  (name) => {
+    const outside = new RegExp(`^packages/2-multi-raft/cluster/src/(?!host/|migrations/|${name}/)`);
+    expect(
+      importsOf(`packages/2-multi-raft/cluster/src/${name}/`).filter(({ target }) => outside.test(target)),
+    ).toEqual([]);
+  },
+);
 
 /** The folders and files at the top of the host. Each imports only earlier ones. */
 const HOST_ORDER = [
@@ -181,7 +195,7 @@ test.each([
   ['host', HOST_ORDER],
   ['control-plane', CONTROL_PLANE_ORDER],
 ])('the folders of the %s import only earlier ones', (name, order) => {
-  const top = `packages/1-multi-raft/cluster/src/${name}/`;
+  const top = `packages/2-multi-raft/cluster/src/${name}/`;
   const rank = (path) => order.indexOf(path.slice(top.length).split(/[/.]/)[0]);
   const inner = importsOf(top).filter(({ target }) => target.startsWith(top));
   expect(inner.filter(({ file, target }) => rank(target) === -1 || rank(target) > rank(file))).toEqual([]);

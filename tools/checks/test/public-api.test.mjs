@@ -11,7 +11,7 @@ test.for([...reports])('%s describes what is exported (to accept a change: npm r
   await expect(report).toMatchFileSnapshot(join(root, path));
 });
 
-test('every type in a public signature of flotilla can be imported (add it to packages/3-applications/flotilla/src/types.ts)', () => {
+test('every type in a public signature of flotilla can be imported (add it to packages/6-entry/flotilla/src/types.ts)', () => {
   expect(unexportedTypes()).toEqual([]);
 });
 

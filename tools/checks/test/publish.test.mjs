@@ -47,10 +47,10 @@ test.each([
 });
 
 test('relative links lead to the commit and pictures to their files, while code and other links stay', () => {
-  const source = { address: ADDRESS, commit: 'c0', folder: 'packages/2-store/kv' };
+  const source = { address: ADDRESS, commit: 'c0', folder: 'packages/3-store/kv' };
   const kept = '[a](#top) [b](https://example.com/b) `list[0](x)`\n```js\nlist[0](y);\n```\n';
-  expect(publishedReadme(`${kept}[\`c\`](../../1-multi-raft/wire/README.md#frames) <img src="d.png">`, source)).toBe(
-    `${kept}[\`c\`](${ADDRESS}/blob/c0/packages/1-multi-raft/wire/README.md#frames) <img src="${ADDRESS}/raw/c0/packages/2-store/kv/d.png">`,
+  expect(publishedReadme(`${kept}[\`c\`](../../2-multi-raft/wire/README.md#frames) <img src="d.png">`, source)).toBe(
+    `${kept}[\`c\`](${ADDRESS}/blob/c0/packages/2-multi-raft/wire/README.md#frames) <img src="${ADDRESS}/raw/c0/packages/3-store/kv/d.png">`,
   );
 });
 

@@ -12,7 +12,7 @@ import { DIRECTORY_KEYSPACE, keyspacePrefix, namedKeyspace, writeStoredPair } fr
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { manualRuntime } from '../../../../packages/5-basics/runtime/test/real-io.js';
+import { manualRuntime } from '../../../../packages/1-basics/runtime/test/real-io.js';
 import { openStoppedStorage } from '../commands/recover.js';
 import { AtomicFile } from '../files/atomic-file.js';
 import { openBackupOutput } from './backup-output.js';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { FlotillaError } from '@flotilla/errors';
 import { LocalCluster } from '@flotilla/testing';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { steppedRuntime } from '../../../../packages/5-basics/runtime/test/stepped-runtime.js';
+import { steppedRuntime } from '../../../../packages/1-basics/runtime/test/stepped-runtime.js';
 import { keyWords, prepareUndo, undoCommand } from './undo-point.js';
 
 const POINT = { to: '/my backups', cluster: 'c1', time: '2027-01-03T14:04:00.123Z', timeMs: 1, isComplete: true };

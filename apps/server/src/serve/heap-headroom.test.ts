@@ -1,7 +1,7 @@
 import v8 from 'node:v8';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { manualRuntime } from '../../../../packages/5-basics/runtime/test/real-io.js';
+import { manualRuntime } from '../../../../packages/1-basics/runtime/test/real-io.js';
 import { growthPercent, keepHeapHeadroom } from './heap-headroom.js';
 
 const MIB = 1_048_576;

@@ -1,9 +1,9 @@
 // The reference of errors, from the table of codes and the comments of their details.
-import { ERROR_CODES } from '../../../../packages/5-basics/errors/src/error-meanings.ts';
+import { ERROR_CODES } from '../../../../packages/1-basics/errors/src/error-meanings.ts';
 import { read } from '../workspace.mjs';
 import { code, commentText } from './markdown.mjs';
 
-const DETAILS = 'packages/5-basics/errors/src/error-details.ts';
+const DETAILS = 'packages/1-basics/errors/src/error-details.ts';
 
 /** Throws for a code whose comment lacks the remedy or one of the details. */
 export function errorsReference() {

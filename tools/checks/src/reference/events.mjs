@@ -7,7 +7,7 @@ const EVENT_TYPE = /(?:\/\*\*((?:(?!\*\/)[^])*)\*\/\s*\| )?\{\s*readonly name: (
 
 /** Throws for an event without a comment. */
 export function eventsReference() {
-  const rows = matchesIn(['packages/1-multi-raft/cluster/src'], EVENT_TYPE).map(([, comment, names, fields]) => {
+  const rows = matchesIn(['packages/2-multi-raft/cluster/src'], EVENT_TYPE).map(([, comment, names, fields]) => {
     if (comment === undefined) throw new Error(`the type of the event ${names} has no comment`);
     const fieldNames = fields.match(/(?<=readonly )\w+(?=\??:)/g) ?? [];
     return [
@@ -25,7 +25,7 @@ export function eventsReference() {
 
 /** The names that a server process passes to its logger. */
 export function loggedEvents() {
-  const calls = matchesIn(['packages/2-store/node/src', 'apps/server/src'], /logger\.\w+\(\s*'([\w.]+)'/g);
+  const calls = matchesIn(['packages/4-applications/node/src', 'apps/server/src'], /logger\.\w+\(\s*'([\w.]+)'/g);
   return calls.map(([, name]) => name);
 }
 

@@ -72,7 +72,7 @@ describe('the suite', { timeout: 600_000 }, () => {
 
   test('refuses a bundle that does not contain the patched file', async () => {
     const bug = bugOf('nowhere', {
-      file: 'packages/1-multi-raft/raft-core/src/no-such-file.ts',
+      file: 'packages/2-multi-raft/raft-core/src/no-such-file.ts',
       find: 'a',
       replace: 'b',
     });
@@ -83,7 +83,7 @@ describe('the suite', { timeout: 600_000 }, () => {
 describe('a history that the checker cannot decide', () => {
   /** The clients of seed 1 are too slow to start an operation in a short run. */
   const seed = 2;
-  const file = 'packages/4-proof/simulator/src/subjects/kv-subject.ts';
+  const file = 'packages/5-proof/simulator/src/subjects/kv-subject.ts';
   const bug = bugOf('no-steps', { file, find: '{ budget: BUDGET }', replace: '{ budget: { steps: 1 } }' });
 
   test('does not count as finding a bug', async () => {

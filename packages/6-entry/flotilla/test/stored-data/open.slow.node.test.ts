@@ -45,10 +45,10 @@ async function open<Member extends { stop(): Promise<void> }>(
     const backup = source === 'backup' ? path : await choosePoint(path, {}, { signal: new AbortController().signal });
     await restoreBackup({ source: backup, dataFolder: places[0]!.folder, runtime: manualRuntime() });
   } else places = source.map((id) => ({ folder: join(folder, name, `${id}`), listen: SEEDS[id - 1]!, seeds: SEEDS }));
-  const members = await Promise.all(
-    places.map((place) => start({ ...QUICK, ...place, ...{ transports: [newTransport()] } })),
-  );
-  onTestFinished(async () => void (await Promise.all(members.map((member) => member.stop()))));
+  const members = await Promise.all(places.map((place) => start({ ...QUICK, ...place, transports: [newTransport()] })));
+  onTestFinished(async () => {
+    await Promise.all(members.map((member) => member.stop()));
+  });
   return members[0]!;
 }
 
@@ -143,7 +143,9 @@ describe.each(LEVELS)('release 0.%i', (level) => {
       return replicate({ ...place, machine: new Journal(), tickMs: 20 });
     };
     const members = await Promise.all(ids.map(start));
-    onTestFinished(async () => void (await Promise.all(members.map((member) => member.stop()))));
+    onTestFinished(async () => {
+      await Promise.all(members.map((member) => member.stop()));
+    });
     const { result } = await members[0]!.propose(Buffer.from('later'), PATIENT);
     expect(Buffer.from(result).toString()).toBe(`${expected.text}later`);
   });

@@ -35,7 +35,8 @@ const SETS = {
 };
 
 const load = (name) => import(join(libraryPath, `${name}.js`));
-const command = (...words) => promisify(execFile)(process.execPath, [commandPath, ...words, `--endpoints=${SEEDS}`]);
+const command = (...words) =>
+  promisify(execFile)(process.execPath, [commandPath, ...words, `--endpoints=${SEEDS.join()}`]);
 
 async function untilLevel(client) {
   const hasLevel = ({ report }) => report?.clusterLevel === level;
@@ -47,7 +48,7 @@ async function untilLevel(client) {
 async function writeKeys() {
   const { connect, createTokenKey } = await load('index');
   const servers = SEEDS.map((listen, at) => {
-    const flags = [`--listen=${listen}`, `--seeds=${SEEDS}`, `--data-folder=keys/${at + 1}`, '--num-groups=2'];
+    const flags = [`--listen=${listen}`, `--seeds=${SEEDS.join()}`, `--data-folder=keys/${at + 1}`, '--num-groups=2'];
     flags.push(
       `--compaction-entries=${SNAPSHOT_ENTRIES}`,
       `--http=http://127.0.0.1:${7_594 + at}`,

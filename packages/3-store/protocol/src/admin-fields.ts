@@ -79,9 +79,6 @@ export function upTo(max: number): Field<number> {
 /** False by default. */
 export const FLAG: Field<boolean> = { rule: BOOLEAN, read: (value) => value === true };
 
-/** A flag that is sent only if it is true. */
-export const TRUE_OR_ABSENT: Field<true | undefined> = { rule: BOOLEAN, read: (value) => value === true || undefined };
-
 export function optional<T>(field: Field<T>): Field<T | undefined> {
   const read = (value: unknown, name: string): T | undefined =>
     value === undefined ? undefined : field.read(value, name);

@@ -1,4 +1,4 @@
-// What any release has stored opens whole: its folders after a kill, also with one voter lost for good, and its backups.
+// What any release has stored opens whole: its backups, and its folders after a kill, also with one voter lost.
 import { join } from 'node:path';
 import { choosePoint, restoreBackup } from '@flotilla/node/internal/server';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -3,7 +3,7 @@ import type { Transport } from '@flotilla/transport';
 import { webSocketTransport } from '../../src/index.js';
 import { SEEDS } from './applications.mjs';
 
-/** Returns a maker of transports on which the stored addresses lead to free ports, so that tests can run side by side. */
+/** Returns a maker of transports on which the stored addresses lead to free ports, so that tests run side by side. */
 export async function storedAddresses(): Promise<() => Transport> {
   const ports = await freePorts(SEEDS.length);
   const real = (address: string): string => `ws://127.0.0.1:${ports[SEEDS.indexOf(address)]}`;

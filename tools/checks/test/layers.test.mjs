@@ -125,15 +125,17 @@ test('installing the client brings no code of a server, and the protocol no tran
   expect(brought('@flotilla/protocol')).not.toContain('@flotilla/transport');
 });
 
-test('only the files that assemble machines import the code of cluster level 3', () => {
+test('only the files that assemble machines, and two readers, import their migrations', () => {
   const isLegacy = (path) => path.startsWith('packages/4-applications/machine/src/migrations/');
   const found = importsOf('packages/4-applications/machine/src/').filter(
     ({ file, target }) => isLegacy(target) && !isLegacy(file),
   );
   expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
+    'added-fields.ts',
     'call-dispatcher.ts',
     'instances.ts',
     'internal.ts',
+    'receipt-format.ts',
   ]);
 });
 

@@ -1,6 +1,7 @@
 import { type ByteReader, type ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
+import { LEVEL_3_HEAD_FORMAT, readLevel3Head } from '../migrations/level-3-head.js';
 import { damagedInstance } from './damage.js';
 import { noStateInTenants, TENANT_HEAD_FORMAT } from './tenant-heads.js';
 
@@ -47,7 +48,6 @@ export const NO_HEAD: Head = {
   inline: new Uint8Array(0),
 };
 
-const LEGACY_FORMAT = 1;
 const FORMAT = 2;
 
 function write(writer: ByteWriter, head: Head): void {
@@ -67,7 +67,7 @@ function write(writer: ByteWriter, head: Head): void {
 
 function read(reader: ByteReader): Head {
   const format = reader.u8();
-  if (format === LEGACY_FORMAT) return readLegacyHead(reader);
+  if (format === LEVEL_3_HEAD_FORMAT) return { ...NO_HEAD, ...readLevel3Head(reader) };
   if (format !== FORMAT) reader.fail('unknown format');
   const head = {
     id: reader.u64(),
@@ -95,7 +95,7 @@ export function encodeHead(head: Head): Uint8Array {
 /** @throws {FlotillaError} MalformedFrame if a client has overwritten it */
 export function decodeHead(bytes: Uint8Array, modRevision: number): Head {
   const head = decode({ read }, bytes, NOT_A_HEAD);
-  return bytes[0] === LEGACY_FORMAT ? { ...head, id: modRevision, legacy: bytes } : head;
+  return bytes[0] === LEVEL_3_HEAD_FORMAT ? { ...head, id: modRevision, legacy: bytes } : head;
 }
 
 /** The head for a call or a reader. @throws {FlotillaError} InvalidArgument if a client has overwritten it */
@@ -106,11 +106,4 @@ export function intactHead(bytes: Uint8Array, modRevision: number): Head {
   } catch (cause) {
     throw damagedInstance('its first key was overwritten', cause);
   }
-}
-
-/** The other fields are of use only with the machine's code. */
-function readLegacyHead(reader: ByteReader): Head {
-  const head = { ...NO_HEAD, version: reader.varint(), timeMs: reader.varint() };
-  reader.raw(reader.remaining);
-  return head;
 }

@@ -12,6 +12,7 @@ import {
 } from '@flotilla/machine-format/internal';
 import { firstInitialOf } from '../define-machine.js';
 import type { AnyMachine } from '../machine-types.js';
+import { fieldsThatNoCommandDeletes } from '../migrations/unnoted-deletes.js';
 import { fieldsOf, type InitialField } from './generated-fields.js';
 
 /** `initial` is called this many times to find what it generates. A coin's toss is missed in 1 of 4,000 runs. */
@@ -67,7 +68,9 @@ export class AddedFields {
   }
 
   #lackedBy({ value, deleted }: Stored): FieldPath[] {
-    return unnotedFields(value, deleted === undefined ? this.#fieldsThatNoCommandDeletes() : this.paths, deleted);
+    if (deleted !== undefined) return unnotedFields(value, this.paths, deleted);
+    this.#neverDeleted ??= fieldsThatNoCommandDeletes(this.#machine, this.paths);
+    return unnotedFields(value, this.#neverDeleted, undefined);
   }
 
   /** The note for a state that this code has made. It is `before` itself if that still holds. */
@@ -79,22 +82,5 @@ export class AddedFields {
     const all = [...known, ...unknown];
     const isSame = all.length === before.length && all.every((path) => before.some((each) => isSameField(each, path)));
     return isSame ? before : all;
-  }
-
-  /**
-   * A state of release 0.6 has no note, so the commands are the only evidence of why it lacks a field. An inner field
-   * may have gone with an assignment, which leaves no such trace.
-   */
-  #fieldsThatNoCommandDeletes(): readonly FieldPath[] {
-    if (this.#neverDeleted !== undefined) return this.#neverDeleted;
-    const { commands, migrate } = this.#machine;
-    const source = Object.values(commands).join('\n');
-    const deletesAny = migrate !== undefined || /\bdelete\s+[\w$]+\s*\[|\bdeleteProperty\b/.test(source);
-    const named = Array.from(
-      source.matchAll(/\bdelete\s+[\w$]+\s*\??\.\s*([\p{ID_Continue}$]+)/gu),
-      ([, name]) => name,
-    );
-    const isKept = ([name, inner]: FieldPath): boolean => !deletesAny && inner === undefined && !named.includes(name);
-    return (this.#neverDeleted = this.paths.filter(isKept));
   }
 }

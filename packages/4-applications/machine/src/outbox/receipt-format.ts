@@ -1,16 +1,12 @@
-import { blob, type ByteReader, type Codec, decode, embedded, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, type ByteReader, type Codec, decode, embedded, struct, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 import { decodeValue, encodeChecked, type Failure } from '@flotilla/machine-format/internal';
 import { failureOf } from '../instance/failure.js';
+import { FIRST_REFUSAL } from '../migrations/first-refusal.js';
 
 /** A value that is known to be storable. */
 export const VALUE: Codec<unknown> = embedded(encodeChecked, decodeValue);
-
-/** As release 0.5 stored a failure in a receipt. */
-const FAILURE: Codec<Failure | undefined> = optional(
-  struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }),
-);
 
 /** With its code and its causes. */
 export const FAILURE_WITH_DETAILS: Codec<Failure> = embedded<Failure>(encodeChecked, (bytes) =>
@@ -25,7 +21,7 @@ export interface Receipt {
   readonly refusal: Failure | undefined;
 }
 
-const RECEIPT = struct<Receipt>({ from: blob(), suffix: utf8(), refusal: FAILURE });
+const RECEIPT = struct<Receipt>({ from: blob(), suffix: utf8(), refusal: FIRST_REFUSAL });
 const NOT_A_RECEIPT = malformed('a receipt');
 
 export function encodeReceipt(receipt: Receipt): Uint8Array {

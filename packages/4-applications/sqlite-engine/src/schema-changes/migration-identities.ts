@@ -8,7 +8,6 @@ import type { Migration } from './migration-files.js';
 import { stepsOf } from './migration-steps.js';
 import { upPartOf } from './up-part.js';
 
-/** Release 0.8 takes both forms of "edited" for its own mark. */
 const MARK = /^[ \t]*--\s*flotilla:\s*(edited|reverted)\b(.*)$/gim;
 const ID = /\b[0-9a-f]{12}\b/g;
 /** Begins each row that this release writes into a history, with the name as JSON. */

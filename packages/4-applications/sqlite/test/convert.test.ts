@@ -1,12 +1,13 @@
 // The folders are those of release 0.11 that testdata/write-single-databases.mjs describes.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
 import { quoted } from '@flotilla/sqlite-engine/internal';
 import { nodeFiles, openNodeStorage } from '@flotilla/storage-node';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { convertSingleDatabase } from '../src/internal.js';
 
 const ARCHIVE = join(import.meta.dirname, 'testdata/single-databases.tar.gz');
@@ -127,6 +128,23 @@ test('a copy that is damaged, cut off or empty is refused', async () => {
   }
 });
 
+test('a folder that has nothing but the database is refused', async () => {
+  const { at, expectRefusal } = await unpack('whole');
+  cpSync(at(`whole/${FILES}`), at(`bare/${FILES}`), { recursive: true });
+  await expectRefusal(['bare'], 'InvalidArgument');
+});
+
+test('the file is synced before it gets its name, and its folder afterwards', async () => {
+  const { at, to, convert } = await unpack('whole.sqlite');
+  await using handle = await open(at('whole.sqlite'));
+  const hadName: boolean[] = [];
+  using _sync = vi
+    .spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
+    .mockImplementation(async () => void hadName.push(existsSync(to)));
+  await convert(['whole.sqlite']);
+  expect(hadName).toEqual([false, true]);
+});
+
 test('an aborted conversion leaves nothing', async () => {
   const { to, convert } = await unpack('whole.sqlite');
   await expect(convert(['whole.sqlite'], { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'Aborted' });
@@ -136,6 +154,9 @@ test('an aborted conversion leaves nothing', async () => {
 test('a folder is known by its own table, also among many, and not by the name of its file', async () => {
   const { at } = await unpack('whole');
   for (const name of readdirSync(at(`whole/${FILES}`))) rmSync(at(`whole/${FILES}/${name}`));
+  writeFileSync(at(`whole/${FILES}/data.sqlite`), 'a text that names tableflotilla_stateflotilla_state');
+  await (await openNodeStorage({ folder: at('whole') })).close();
+  rmSync(at(`whole/${FILES}/data.sqlite`));
   using database = new DatabaseSync(at(`whole/${FILES}/data.sqlite`));
   database.exec(`BEGIN; ${Array.from({ length: 500 }, (_, number) => `CREATE TABLE t${number} (a);`).join('')} COMMIT`);
   await (await openNodeStorage({ folder: at('whole') })).close();

@@ -1,4 +1,4 @@
-import { concat, equals, utf8Encode } from '@flotilla/bytes/internal';
+import { concat, utf8Encode } from '@flotilla/bytes/internal';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { losslessText } from '../data/arguments.js';
@@ -71,7 +71,8 @@ describe('files as people save them', () => {
 
   test('what cannot be read is named', async () => {
     const latin1 = concat([utf8Encode(`${TEXT}{"key":"`), Uint8Array.of(0xfc), utf8Encode('","value":""}')]);
-    await expect(pairsOf(cut(latin1, 1))).rejects.toThrow('line 3 or later: the text is not valid UTF-8');
+    await expect(pairsOf(latin1)).rejects.toThrow('line 3: the text is not valid UTF-8');
+    await expect(pairsOf(utf8Encode('{"key":"ü').subarray(0, -1))).rejects.toThrow('cut off');
     await expect(pairsOf(utf16(TEXT, false))).rejects.toThrow('Save the file as UTF-8');
     await expect(pairsOf((await gzip(utf8Encode(TEXT))).subarray(0, -9))).rejects.toThrow(
       'gzip data is damaged or cut',
@@ -190,8 +191,6 @@ describe('for any input', () => {
     const sample = utf8Encode(`${TEXT}[${LINES.join()}]\n{"header":{"revision":1},"kvs":[{"key":"YQ=="}]}`);
     const byte = fc.oneof(fc.nat(255), fc.constantFrom(...utf8Encode('{}[]",:\\\n')));
     const damage = fc.array(fc.tuple(fc.nat(sample.length - 1), byte), { minLength: 1, maxLength: 3 });
-    const isText = (bytes: Uint8Array): boolean =>
-      !bytes.includes(0) && equals(utf8Encode(new TextDecoder().decode(bytes)), bytes);
     const outcomeOf = (source: ImportSource): Promise<unknown> =>
       pairsOf(source).catch((error: unknown) => {
         expect(error).toMatchObject({ code: 'InvalidArgument' });
@@ -201,10 +200,7 @@ describe('for any input', () => {
       fc.property(damage, size, async (changes, chunkSize) => {
         const damaged = sample.slice();
         for (const [at, value] of changes) damaged[at] = value;
-        const [inChunks, whole] = [await outcomeOf(cut(damaged, chunkSize)), await outcomeOf(damaged)];
-        // The error for bytes that are not text names the line at which their chunk begins.
-        if (isText(damaged)) expect(inChunks).toEqual(whole);
-        else expect([inChunks, whole]).toEqual([expect.any(String), expect.any(String)]);
+        expect(await outcomeOf(cut(damaged, chunkSize))).toEqual(await outcomeOf(damaged));
       }),
       { numRuns: 500 },
     );

@@ -2,7 +2,7 @@ import { concat } from '@flotilla/bytes';
 import { MalformedText, textFileDecoder } from '@flotilla/bytes/internal/text-file';
 import { aborted, badArgument, invalidArgument, isBytes } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
-import { type FoundObject, ObjectSplitter, placeText } from './object-splitter.js';
+import { badLine, type FoundObject, ObjectSplitter } from './object-splitter.js';
 
 /** Lines, or chunks of text or bytes. */
 type Chunks = Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array> | WebStream;
@@ -23,6 +23,7 @@ declare const DecompressionStream: new (format: 'gzip') => {
   readonly writable: WritableStream<Uint8Array>;
 };
 
+const LINE_FEED = 0x0a;
 const CHUNK_BYTES = 65_536;
 /** Enough to tell formats and encodings apart. */
 const HEAD_BYTES = 4;
@@ -167,12 +168,28 @@ async function* decode(chunks: AsyncGenerator, head: Uint8Array, splitter: Objec
   const [, advice] = OTHER_FORMATS.find(([start]) => startsWith(head, start)) ?? [];
   if (advice !== undefined) throw invalidArgument('source', `the input is ${advice}`);
   const decodePiece = textFileDecoder(head);
+  let text = '';
   try {
-    for await (const chunk of chunks) yield decodePiece(bytesOfChunk(chunk), false);
+    for await (const chunk of chunks) {
+      for (const line of linesOf(bytesOfChunk(chunk))) text += decodePiece(line, false);
+      yield text;
+      text = '';
+    }
+    // A file that is cut off may also end within a character.
+    splitter.end();
     yield decodePiece(new Uint8Array(0), true);
   } catch (error) {
     if (!(error instanceof MalformedText)) throw error;
-    throw invalidArgument('source', `${placeText(splitter.place)} or later: ${error.message}`);
+    yield text;
+    throw badLine(splitter.place, error.message);
+  }
+}
+
+/** A decoder does not say where it has failed, so it gets one line at a time. */
+function* linesOf(bytes: Uint8Array): Generator<Uint8Array> {
+  for (let start = 0, end; start < bytes.length; start = end) {
+    end = bytes.indexOf(LINE_FEED, start) + 1 || bytes.length;
+    yield bytes.subarray(start, end);
   }
 }
 

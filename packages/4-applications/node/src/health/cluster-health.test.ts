@@ -1,4 +1,5 @@
 import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
+import { incompatibleVersion } from '@flotilla/errors/internal';
 import { describe, expect, test } from 'vitest';
 import { answersOf, everywhere, inGroup1, type Scene, THREE } from '../../test/health-scene.js';
 import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
@@ -222,6 +223,13 @@ describe('the health names', () => {
   test('since when a replica is stuck, and its last error', () => {
     const changes = { 1: () => ({ probations: [], stuckReplicas: [stuck] }) };
     expect(messages({ changes })).toEqual([expect.stringMatching(/group 1 .*n3 .*70 s.*the disk is full/)]);
+  });
+
+  test('no recovery as the cure for servers that run, and whose release is refused', () => {
+    const error = incompatibleVersion('level 11', 'level 10', 'too old');
+    const answers = answersOf({ down: [2, 3] }).map((answer) => (answer.reachable ? answer : { ...answer, error }));
+    const { problems } = clusterHealth(answers);
+    expect(problems[0]).toMatchObject({ kind: 'no_quorum', message: expect.not.stringContaining('recover') });
   });
 
   test('no repair as the cure for a group that has stopped at a command', () => {

@@ -37,7 +37,7 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
     return members.some((other) => other !== node && names.get(other) === name) ? `${name} (node ${node})` : name;
   };
   const problems = [
-    ...groupProblems(groups, reports, nameOf),
+    ...groupProblems(groups, reports, nameOf, answers.some(meetsOldServer)),
     ...nodeProblems(answers, groups, nameOf),
     ...trailingProblems(trailingReplicas(groups), nameOf),
     ...moveProblems(reports, nameOf),
@@ -50,6 +50,11 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';
   return { state: worst === 'warning' ? 'healthy' : worst, problems };
+}
+
+function meetsOldServer(answer: NodeAnswer): boolean {
+  if (!answer.reachable) return answer.error.code === 'IncompatibleVersion';
+  return answer.report.peers.some(({ error }) => error?.includes('IncompatibleVersion') === true);
 }
 
 /** A problem in one line. */

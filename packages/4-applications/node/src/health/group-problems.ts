@@ -3,11 +3,20 @@ import { METADATA_GROUP, METADATA_VOTERS_MAX } from '@flotilla/routing/internal'
 import { latestReport } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
-/** Groups that do not serve, or that have fewer working voters than they should. */
+/** A recovery beside them would make a second cluster. */
+const OLD_SERVERS_ADVICE =
+  'Servers of an incompatible release are running, and may still serve. Go back to their release, or stop all servers and upgrade them together';
+
+/**
+ * Groups that do not serve, or that have fewer working voters than they should.
+ *
+ * @param hasOldServers Whether a server has answered, and was refused for its release
+ */
 export function groupProblems(
   groups: readonly GroupSummary[],
   reports: readonly NodeReport[],
   nameOf: (node: number) => string,
+  hasOldServers: boolean,
 ): readonly Problem[] {
   const latest = latestReport(reports);
   if (latest === undefined || groups.length === 0) return [problem('no_cluster', 'no server of a cluster answers')];
@@ -33,7 +42,7 @@ export function groupProblems(
       gone,
       (list) =>
         `no majority in ${list}: ${consequence(gone)} until enough of these voters are back: ` +
-        `${missingVoters(gone).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(gone)}`,
+        `${missingVoters(gone).map(nameOf).join(', ')}. ${hasOldServers ? OLD_SERVERS_ADVICE : `If they are gone for good, see ${repairCommand(gone)}`}`,
     ),
     ...about(
       'no_quorum',

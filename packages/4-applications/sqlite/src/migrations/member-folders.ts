@@ -61,7 +61,7 @@ export async function replayFolders(
   if (missing !== undefined && !withoutMajority) {
     const advice =
       'Acknowledged commands may be only in the other folders, so give those too. If they are lost, add --without-majority';
-    const { message, details } = missing;
+    const [message, { details }] = [missing.message.replace(`${missing.code}: `, ''), missing];
     throw new FlotillaError('QuorumLost', { message: `${message}. ${advice}`, details, outcome: 'definite' });
   }
   await namingDamage(newest.name, () => replayCopy(newest, path));
@@ -76,7 +76,7 @@ async function replayCopy(member: StoppedMember, path: string): Promise<void> {
   const database = new ReplayedDatabase(original, path);
   try {
     await replayMember(member, new SessionStateMachine(database) as DiskMachine, folder);
-    database.checkExists();
+    database.checkReplayedValues();
   } finally {
     await database.close();
   }

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import type { Command, DiskMachine, PinnedSnapshot } from '@flotilla/cluster/internal';
-import { FlotillaError, invariant } from '@flotilla/errors/internal';
+import { FlotillaError, invariant, shown } from '@flotilla/errors/internal';
 import { damaged } from '@flotilla/sqlite-engine/internal';
 import { decodeEntry, type Entry, isEmpty, NO_VERSION } from './log/entry.js';
+import { columnWithLongFloat } from './replay/long-floats.js';
 import { repeatChange, type Replay } from './replay/repeat-change.js';
 import { SqlConnection } from './replay/sql-connection.js';
 import { SqlWriter } from './replay/sql-writer.js';
@@ -31,6 +32,8 @@ export class ReplayedDatabase implements DiskMachine {
   #opened: (Replay & { readonly state: StateRow }) | undefined;
   /** The number of entries that have changed the database. */
   #version = 0;
+  /** The log of release 0.6 records how many rows a write has changed, and not their values. */
+  #hasUncheckedWrites = false;
 
   /** @param name The original, for messages @param path The copy, which it changes */
   constructor(name: string, path: string) {
@@ -59,14 +62,24 @@ export class ReplayedDatabase implements DiskMachine {
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed */
   apply(commands: readonly Command[]): readonly Uint8Array[] {
-    this.checkExists();
+    if (this.#opened === undefined) throw damaged(this.#name, 'it is missing');
     for (const { data } of commands) this.#applyEntry(decodeEntry(data));
     return commands.map(() => new Uint8Array(0));
   }
 
-  /** @throws {FlotillaError} StorageCorrupt if neither the file nor a snapshot was there */
-  checkExists(): void {
-    if (this.#opened === undefined) throw damaged(this.#name, 'it is missing');
+  /**
+   * Call it after the replay.
+   *
+   * @throws {FlotillaError} StorageCorrupt if the members may have stored other values
+   */
+  checkReplayedValues(): void {
+    const column = this.#hasUncheckedWrites && this.#opened && columnWithLongFloat(this.#opened.connection);
+    if (!column) return;
+    const reason = `${shown(column)} has floats as text, whose digits the log of release 0.6 does not record`;
+    throw new FlotillaError('StorageCorrupt', {
+      message: `the log cannot be replayed on ${this.#name}: ${reason}. ${CLEAN_STOP_ADVICE}`,
+      details: { path: this.#name, offset: 0, reason },
+    });
   }
 
   #applyEntry({ origin, base, deviation, member, change }: Entry): void {
@@ -82,6 +95,7 @@ export class ReplayedDatabase implements DiskMachine {
     if (isInFile) return;
     if (deviation !== Number(state.deviation ?? 0)) throw this.#differs(`an earlier write of member ${member}`);
     repeatChange(this.#opened, change);
+    if (change.kind === 'legacy' && !isEmpty(change)) this.#hasUncheckedWrites = true;
   }
 
   #differs(what: string, cause?: Error): Error {

@@ -30,6 +30,23 @@ function hashesBelow(folder: string): string[] {
   });
 }
 
+test.for([
+  ['{"share":1.33333333333333}', 'StorageCorrupt'],
+  ['{"share":1.25,"id":123456789012345678}', undefined],
+])(
+  'the log of release 0.6 is not replayed if another SQLite may give a float other digits: %s',
+  async ([text, code]) => {
+    const { folder } = unpack(6, 'single');
+    {
+      using file = new DatabaseSync(join(folder, 'single/1/machines/group-1/data.sqlite'));
+      file.exec(`CREATE TABLE shares (json); INSERT INTO shares VALUES ('${text}')`);
+    }
+    const options = { to: join(folder, 'converted.sqlite'), withoutMajority: true };
+    const outcome = await convertSingleDatabase([join(folder, 'single/1')], options).catch((error: unknown) => error);
+    expect(outcome).toMatchObject(code === undefined ? { bytes: expect.any(Number) } : { code });
+  },
+);
+
 describe.each(LEVELS.filter((level) => level >= 6))('the single database of release 0.%i', (level) => {
   test('becomes a tenant with all acknowledged rows, from each majority and from its copy', async () => {
     const { folder, expected } = unpack<Expected>(level, 'single');

@@ -3,8 +3,6 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups, type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';
 
-const UNMEASURED: NodeMemory = { quotas: [], replicas: new Map() };
-
 /** The labels and the memory of the nodes that answered. */
 export function factsOf(loads: readonly NodeLoad[]): NodeFacts {
   return {
@@ -17,7 +15,8 @@ export function factsOf(loads: readonly NodeLoad[]): NodeFacts {
  * The disk counts as one more quota. Its limit is what the node uses and what is free, so other files on a large disk
  * do not make it seem full.
  */
-function memoryWithDisk({ memory = UNMEASURED, disk, otherDiskBytes = 0 }: NodeLoad): NodeMemory {
+function memoryWithDisk(load: NodeLoad): NodeMemory {
+  const { memory = estimatedMemory(load), disk, otherDiskBytes = 0 } = load;
   if (disk === undefined) return memory;
   const used = [...disk.groupBytes.values()].reduce((sum, bytes) => sum + bytes, otherDiskBytes);
   const replicas = new Map(memory.replicas);
@@ -48,4 +47,17 @@ export function withShare(input: PlacementInput, group: number, share: number): 
     return { quotas, replicas: new Map(replicas).set(group, new Map(footprint)) };
   };
   return { ...input, memory: new Map([...(input.memory ?? [])].map(([node, memory]) => [node, shrunk(memory)])) };
+}
+
+/**
+ * A node whose program does not call `measureMemory` reports no quotas, only the groups of which a second copy would
+ * not fit. Its free memory is then below the smallest of these.
+ */
+function estimatedMemory({ groups }: NodeLoad): NodeMemory {
+  const free = Math.min(...groups.flatMap(({ bytes, isShortOfMemory }) => (isShortOfMemory === true ? bytes : [])));
+  const footprint = (bytes: number): Map<string, number> => new Map(['data', 'memory'].map((quota) => [quota, bytes]));
+  return {
+    quotas: free === Infinity ? [] : [{ quota: 'data', used: 0, limit: free }],
+    replicas: new Map(groups.map(({ group, bytes }) => [group, footprint(bytes)])),
+  };
 }

@@ -82,7 +82,8 @@ export function adoptCluster(client: ClusterIdentity, theirs: string | undefined
 
 /** A hello names no release, so the level that the server understands stands for it. */
 function serverTooOld(address: string): FlotillaError {
-  const message = `${address} runs a release before 0.11, or has a maxClusterLevel below 11. Upgrade the servers first`;
+  const step = address.startsWith('port:') ? 'Reload or close the other tabs' : 'Upgrade the servers first';
+  const message = `${address} runs a release before 0.11, or has a maxClusterLevel below 11. ${step}`;
   return incompatibleVersion('release 0.11 or later', 'an earlier release', message);
 }
 

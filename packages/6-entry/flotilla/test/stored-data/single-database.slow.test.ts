@@ -31,15 +31,16 @@ function hashesBelow(folder: string): string[] {
 }
 
 test.for([
-  ['{"share":1.33333333333333}', 'StorageCorrupt'],
-  ['{"share":1.25,"id":123456789012345678}', undefined],
+  [`'{"share":1.33333333333333}'`, 'StorageCorrupt'],
+  [`jsonb('[null,1.33333333333333]')`, 'StorageCorrupt'],
+  [`'{"share":1.25,"id":123456789012345678}'`, undefined],
 ])(
   'the log of release 0.6 is not replayed if another SQLite may give a float other digits: %s',
   async ([text, code]) => {
     const { folder } = unpack(6, 'single');
     {
       using file = new DatabaseSync(join(folder, 'single/1/machines/group-1/data.sqlite'));
-      file.exec(`CREATE TABLE shares (json); INSERT INTO shares VALUES ('${text}')`);
+      file.exec(`CREATE TABLE shares (id, json AS (${text}) STORED); INSERT INTO shares VALUES (1)`);
     }
     const options = { to: join(folder, 'converted.sqlite'), withoutMajority: true };
     const outcome = await convertSingleDatabase([join(folder, 'single/1')], options).catch((error: unknown) => error);

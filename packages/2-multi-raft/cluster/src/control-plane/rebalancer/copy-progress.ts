@@ -113,6 +113,8 @@ export class CopyProgress {
       const { copy, leader, isApplying } = sighting;
       const isFailing = noteError(copy, leader, findings.loads, nowMs);
       if (!isFailing && !isApplying && (busy.has(copy.node) || busy.has(leader.node))) copy.waitsFromMs = nowMs;
+      // A custom `LoadProvider` need not report the snapshot that a source is taking.
+      if (!isFailing && leader.receivedBytes === undefined && copy.received === 0) copy.waitsFromMs = nowMs;
       const unseenMs = isFailing ? 0 : unseenWorkMs(sighting, findings, replicas, failuresOf(copy.group));
       if (sighting.hasAdvanced || nowMs - copy.waitsFromMs < PATIENCE_MS + unseenMs) continue;
       // The source is not at fault if entries arrive, and the replica is only too slow.
@@ -300,10 +302,10 @@ class ReplicaReports {
     return this.#hasStopped(node, group) ? undefined : this.#applied.get(node)?.get(group);
   }
 
-  /** Undefined if the replica cannot be judged: it has stopped, or its node did not answer. */
+  /** Undefined if the replica cannot be judged: it has stopped, or its node does not report what it receives. */
   receivedOn(node: number, group: number): number | undefined {
-    const load = this.#loads.get(node);
-    return load === undefined || this.#hasStopped(node, group) ? undefined : (load.receivedBytes?.get(group) ?? 0);
+    const received = this.#loads.get(node)?.receivedBytes;
+    return received === undefined || this.#hasStopped(node, group) ? undefined : (received.get(group) ?? 0);
   }
 
   #hasStopped(node: number, group: number): boolean {

@@ -66,7 +66,7 @@ export interface NodeLoad {
   readonly otherDiskBytes?: number | undefined;
   /** The bytes in the folder of each replica, without its log, which grows and shrinks (default: unknown). */
   readonly fileBytes?: ReadonlyMap<number, number> | undefined;
-  /** The bytes that it has of incomplete snapshots, by group (default: none). */
+  /** The bytes that it has of incomplete snapshots, by group. Without it, no copy to this node counts as stuck. */
   readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
   /** The bytes so far of the snapshots that it is taking for other nodes, by group (default: none). */
   readonly preparedBytes?: ReadonlyMap<number, number> | undefined;

@@ -525,6 +525,7 @@ describe('a move without progress', () => {
     { what: 'goes to a full disk', options: {}, change: { cannotWrite: true }, isStalled: true },
     { what: 'goes to a node that does not answer', options: {}, change: { node: 5 }, isStalled: true },
     { what: 'is still being copied', options: {}, change: { groups: [] }, isStalled: false },
+    { what: 'is not measured', options: {}, change: { receivedBytes: undefined }, isStalled: false },
   ])('counts as stalled if it $what: $isStalled', async ({ options, change, isStalled }) => {
     const sweeps = moving(2, { ...options, intervalMs: 0 }, change);
     await sweeps.world.advance(70_000);

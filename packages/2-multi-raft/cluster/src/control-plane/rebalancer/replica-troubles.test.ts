@@ -71,6 +71,11 @@ describe('a new replica is given up', () => {
     expect(new Sweeps().moving().secondsUntilLost(answers)).toBe(120);
   });
 
+  test('but not while a source whose progress is not reported may be taking its snapshot', () => {
+    const answers: Answers = () => ({ 1: { receivedBytes: undefined }, 4: at(0) });
+    expect(new Sweeps().moving().secondsUntilLost(answers)).toBeUndefined();
+  });
+
   test('after ten minutes, if it falls ever further behind', () => {
     const ahead = (seconds: number) => at(100 + 2 * seconds);
     const answers: Answers = (seconds) => ({ 1: ahead(seconds), 2: ahead(seconds), 3: ahead(seconds), 4: at(seconds) });
@@ -120,6 +125,7 @@ describe('a new replica is not given up', () => {
     ],
     ['while a transfer that began anew advances', (seconds) => ({ 4: receiving(seconds % 2_000) })],
     ['while it gains on its leader', (seconds) => ({ 1: at(9_000), 2: at(9_000), 3: at(9_000), 4: at(seconds) })],
+    ['if the progress of its node is not reported', () => ({ 4: { ...at(0), receivedBytes: undefined } })],
   ])('%s', (_, answers) => {
     expect(new Sweeps().moving().secondsUntilLost(answers)).toBeUndefined();
   });

@@ -94,7 +94,9 @@ function obstacleOf(findings: MoveFindings, target: GroupPlacement): string | un
   }
   if (isSplitting(state, group)) return 'a split has to end first';
   if (repairOf(state, group) !== undefined) return 'a repair has to end first';
-  if (coming.some((node) => copies.isBehind(group, node))) return undefined;
+  // A custom `LoadProvider` need not report what a node receives.
+  const isUnmeasured = (node: number): boolean => loads.find((load) => load.node === node)?.receivedBytes === undefined;
+  if (coming.some((node) => copies.isBehind(group, node) || isUnmeasured(node))) return undefined;
   const leaving = table.groups.get(group)?.voters.filter((voter) => !target.voters.includes(voter)) ?? [];
   if (group === METADATA_GROUP && leaving.some((voter) => !mayLeave(state, group, voter))) return undefined;
   if (leaving.includes(leader)) return `node ${leader} has to leave, and no other voter has taken over as the leader`;

@@ -105,6 +105,7 @@ export async function replayMember(member: StoppedMember, machine: DiskMachine, 
     restore: (snapshot) => restoreMachine(machine, storage.snapshots.read(snapshot)),
     // This state never starts as a replica.
     checkpointAt: () => Promise.resolve(),
+    doubtCheckpoint: () => undefined,
   };
   const snapshot = (await storage.snapshots.list()).find(({ group }) => group === ONLY_GROUP);
   const plan = await recoverOnDisk(disk, ONLY_GROUP, machine, log, snapshot);

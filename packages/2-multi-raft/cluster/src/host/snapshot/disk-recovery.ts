@@ -9,7 +9,7 @@ import type { DiskStates, OpenedState } from './disk-states.js';
 const FOREIGN = 'belongs to another replica';
 
 /** The part of `DiskStates` that a recovery uses. */
-export type RecoveryDisk = Pick<DiskStates, 'open' | 'restore' | 'checkpointAt'>;
+export type RecoveryDisk = Pick<DiskStates, 'open' | 'restore' | 'checkpointAt' | 'doubtCheckpoint'>;
 
 /**
  * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
@@ -43,6 +43,8 @@ export async function recoverOnDisk(
     // A process that was killed may have left its checkpoint only in the kernel's cache. It must be durable before a
     // snapshot or the log is dropped for it.
     if (own !== undefined && (stored !== undefined || plan.repair !== undefined)) await disk.checkpointAt(group, own);
+    // A start must not need room on the disk, so any other checkpoint waits until the log is to be cut for it.
+    else if (reached > needed) disk.doubtCheckpoint(group);
     return plan;
   }
   // The state is older than the log's mark, such as a copy that was put back.

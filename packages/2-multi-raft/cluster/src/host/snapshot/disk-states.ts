@@ -37,9 +37,20 @@ export class DiskStates {
    * Any other folder may hold the only copy of something, and is set aside instead of removed.
    */
   readonly #owned = new Map<number, 'new' | 'checkpointed'>();
+  readonly #doubted = new Set<number>();
 
   constructor(context: SnapshotContext) {
     this.#context = context;
+  }
+
+  /** Notes that the checkpoint with which the state was opened may not be durable. The next one ends the doubt. */
+  doubtCheckpoint(group: number): void {
+    this.#doubted.add(group);
+  }
+
+  /** Whether a new checkpoint must precede any cut of the log. */
+  isDoubted(group: number): boolean {
+    return this.#doubted.has(group);
   }
 
   /** @throws InvalidConfig if the storage has no folders for machines */
@@ -203,6 +214,7 @@ export class DiskStates {
       if (path !== undefined) groups.set.observers.filesSetAside(group, path);
     }
     this.#owned.delete(group);
+    this.#doubted.delete(group);
   }
 
   /** Call it in the turn in which the groups stop. Their next start then replays nothing. */
@@ -225,6 +237,7 @@ export class DiskStates {
     try {
       await machine.checkpoint(encode(CHECKPOINT_RECORD, { owner: this.#context.owner, group, mark }));
       this.#owned.set(group, 'checkpointed');
+      this.#doubted.delete(group);
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFull')) this.#broken.add(machine);
       throw error;

@@ -224,7 +224,7 @@ export class SnapshotTaker {
    * @param sparesFollowers Whether the entries that a live follower lacks count as needed
    */
   async dropThrough(group: Group, index: number, sparesFollowers: boolean): Promise<boolean> {
-    const covers = (): boolean => (group.log.snapshotMark?.index ?? 0) >= index;
+    const covers = (): boolean => (group.log.snapshotMark?.index ?? 0) >= index && !this.#disk.isDoubted(group.id);
     // A snapshot that is being written may be from before.
     await this.#running.get(group.id);
     if (!covers()) await this.take(group);
@@ -270,7 +270,7 @@ export class SnapshotTaker {
 
   async #take(group: Group): Promise<SnapshotMark> {
     let mark = this.#markOf(group);
-    if (group.log.snapshotMark?.index === mark.index) return group.log.snapshotMark;
+    if (group.log.snapshotMark?.index === mark.index && !this.#disk.isDoubted(group.id)) return group.log.snapshotMark;
     this.#idle.forget(group);
     if (isOnDisk(group.machine)) mark = await this.#disk.checkpoint(group);
     else await this.#write(group, mark, 'own');

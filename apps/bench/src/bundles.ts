@@ -54,7 +54,7 @@ const ALL: readonly Bundle[] = [
     entries: [
       `
        export { ClusterNode, SessionStateMachine } from '@flotilla/cluster';
-       export { KvGroups } from '@flotilla/kv';
+       export { KvGroups } from '@flotilla/kv/internal';
        export { KvEndpoint } from '@flotilla/kv/endpoint';
        export { openBrowserStorage } from '@flotilla/storage-browser';
        export { hubRendezvous, messagePortTransport } from '@flotilla/transport-message-port';

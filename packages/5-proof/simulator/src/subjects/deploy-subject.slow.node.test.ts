@@ -14,9 +14,14 @@ test.for([
   { nodes: 3, seed: 3 },
   { nodes: 5, seed: 6 },
 ])('tenants on $nodes members get each kind of release, and lose no argument', async ({ nodes, seed }) => {
-  const result = await simulate({ ...PLAN, nodes, subject: await deploySubject(), seeds: { from: seed, to: seed } });
-  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
-  expect([...result.counts.keys()].filter((kind) => kind.startsWith('release: '))).toHaveLength(11);
+  const kinds = new Set<string>();
+  // Any change of the product changes what a seed does, so seeds run until each kind has occurred.
+  for (let from = seed; kinds.size < 11 && from < seed + 4; from++) {
+    const result = await simulate({ ...PLAN, nodes, subject: await deploySubject(), seeds: { from, to: from } });
+    expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+    for (const kind of result.counts.keys()) if (kind.startsWith('release: ')) kinds.add(kind);
+  }
+  expect(kinds.size).toBe(11);
 });
 
 test('after bad releases, restores and a retry, each tenant has one recurring job', async () => {

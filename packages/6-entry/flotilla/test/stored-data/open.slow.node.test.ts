@@ -1,6 +1,7 @@
 // What any release has stored opens whole: its backups, and its folders after a kill, also with one voter lost.
 import { join } from 'node:path';
 import { choosePoint, restoreBackup } from '@flotilla/node/internal/server';
+import type { Transport } from '@flotilla/transport';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { manualRuntime, until } from '../../../../1-basics/runtime/test/real-io.js';
 import * as library from '../../src/index.js';
@@ -36,7 +37,7 @@ async function open<Member extends { stop(): Promise<void> }>(
   folder: string,
   name: string,
   source: Source,
-  start: (place: typeof QUICK & { folder: string; listen: string }) => Promise<Member>,
+  start: (place: typeof QUICK & { folder: string; listen: string; transports: Transport[] }) => Promise<Member>,
 ): Promise<Member> {
   const newTransport = await storedAddresses();
   let places = [{ folder: join(folder, 'restored'), listen: SEEDS[0]!, seeds: SEEDS.slice(0, 1) }];

@@ -5,11 +5,18 @@ import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { withScopedImports } from '../src/examples.mjs';
+import { fetchDeno } from '../src/fetch-tool.mjs';
 import { run, start } from '../src/processes.mjs';
 import { firstProgram } from '../src/readme.mjs';
 import { stageForJsr } from '../src/stage-jsr.mjs';
 import { deno, environment } from '../src/user-computer.mjs';
 import { exists, root } from '../src/workspace.mjs';
+
+/**
+ * This Deno has `publish` built in. Deno 2.9.10 downloads the newest `jsr` package for it, so the verdict would depend on
+ * the registry and on the day.
+ */
+const PUBLISHING_DENO = '2.9.5';
 
 describe.skipIf(!exists(deno))('the packages for JSR', () => {
   const [packages, cwd] = ['packages', 'user'].map((name) => join(root, '.nx/jsr', name));
@@ -29,7 +36,8 @@ describe.skipIf(!exists(deno))('the packages for JSR', () => {
 
   test('pass deno publish --dry-run without a warning', async () => {
     // --allow-dirty: the staged folders are not part of the repository.
-    const { code, output } = await start(deno, ['publish', '--dry-run', '--allow-dirty'], { cwd: packages, env }).ended;
+    const flags = ['publish', '--dry-run', '--allow-dirty'];
+    const { code, output } = await start(fetchDeno(PUBLISHING_DENO), flags, { cwd: packages, env }).ended;
     expect(code, output).toBe(0);
     expect(output).not.toMatch(/\bwarning\b/i);
     for (const { name } of staged) expect(output).toContain(`Simulating publish of ${name}@`);

@@ -30,12 +30,7 @@ export type { DatabaseOptions } from './served-database.js';
 export { type KeptTenants, keepTenants, TENANT_HISTORY } from './tenant-groups.js';
 export { type DeployRecord, withDeploy } from './deploys/deploy-record.js';
 export { checkAgainst, checkRenames } from './deploys/deploy-rules.js';
-export {
-  compareHistory,
-  compareTenantHistory,
-  conflictText,
-  type MigrationIdentity,
-} from './deploys/migration-identity.js';
+export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
 export {
   type FunctionOutline,
   type MigrationList,
@@ -97,3 +92,4 @@ export {
 export { writeTenants } from './backup/write-tenants.js';
 export { keepTenantsForRecovery } from './tenant-groups.js';
 export { readPages } from './files/read-pages.js';
+export { compareTenantHistory } from './migrations/renamed-migrations.js';

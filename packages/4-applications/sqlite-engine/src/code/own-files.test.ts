@@ -64,7 +64,7 @@ test("the digest changes with the application's own files and those of a private
   const first = filesWith(unchanged);
   const changed = ALL.map((edited) => filesWith((name, text) => (name === edited ? `${text} ` : text)));
   expect(ALL.filter((_, at) => changed[at]!.digest !== first.digest)).toEqual([...OWN, ...UNPUBLISHED]);
-  expect(ALL.filter((_, at) => changed[at]!.legacyDigest !== first.legacyDigest)).toEqual(OWN);
+  expect(ALL.filter((_, at) => changed[at]!.digestWithoutPackages !== first.digestWithoutPackages)).toEqual(OWN);
 });
 
 test.for(['package', '@scope/unused', 'cached'])('another version of %s changes the digest, and is named', (name) => {
@@ -73,7 +73,10 @@ test.for(['package', '@scope/unused', 'cached'])('another version of %s changes 
     (path, text) => (path === `node_modules/${name}/package.json` ? text.replace('1.0.0', '1.0.1') : text),
     Object.entries({ ...RESOLVED, ...(name === 'cached' && { cached: RESOLVED.cached.replace('1.2.3', '1.2.4') }) }),
   );
-  expect([next.digest === first.digest, next.legacyDigest === first.legacyDigest]).toEqual([false, true]);
+  expect([next.digest === first.digest, next.digestWithoutPackages === first.digestWithoutPackages]).toEqual([
+    false,
+    true,
+  ]);
   expect(next.all.filter(({ digest }) => first.all.every((each) => each.digest !== digest))).toMatchObject([
     { path: name },
   ]);

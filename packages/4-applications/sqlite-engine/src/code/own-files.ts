@@ -21,8 +21,8 @@ export interface ResolvedImport {
 /** The code behind a `module`. Its digests are of the bytes of its files, and not of their paths. */
 export interface OwnFiles {
   readonly digest: string;
-  /** The one that Flotilla 0.10 computes, which leaves out all installed packages. */
-  readonly legacyDigest: string;
+  /** It leaves out all installed packages. */
+  readonly digestWithoutPackages: string;
   readonly all: readonly ReleaseFile[];
 }
 
@@ -52,7 +52,7 @@ export function ownFilesOf(module: string, resolved: readonly ResolvedImport[]):
     return files.get(url);
   };
   if (fileOf(first) === undefined) return undefined;
-  const [legacy, current] = [walk(first, fileOf, false), walk(first, fileOf, true)];
+  const [own, current] = [walk(first, fileOf, false), walk(first, fileOf, true)];
   const folder = new URL('.', first).pathname;
   const all = [
     ...[...current.files].map(([url, digest]) => [posix.relative(folder, new URL(url).pathname), digest] as const),
@@ -63,7 +63,7 @@ export function ownFilesOf(module: string, resolved: readonly ResolvedImport[]):
   ];
   return {
     digest: hexDigestOf([...new Set(all.map(([, digest]) => digest))].join()),
-    legacyDigest: hexDigestOf([...new Set(legacy.files.values())].join()),
+    digestWithoutPackages: hexDigestOf([...new Set(own.files.values())].join()),
     all: all.map(([path, digest]) => ({ path, digest: Number.parseInt(digest.slice(0, 12), 16) })),
   };
 }

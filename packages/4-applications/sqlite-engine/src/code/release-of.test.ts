@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { legacyIdOf } from '../migrations/legacy-release-id.js';
+import { formerIdOf } from '../migrations/former-release-id.js';
 import { type CodeOrigin, releaseOf } from './release-of.js';
 
 const releaseWith = (text: string, origin: CodeOrigin, schema = 1) => {
@@ -9,7 +9,7 @@ const releaseWith = (text: string, origin: CodeOrigin, schema = 1) => {
 const [ADD, EDITED, LONGER] = ['(db, a) => a', '(db, a) => a + 1', '(db, a, b) => a'];
 
 const filesOf = (own: string, packages = ''): CodeOrigin => ({
-  files: { digest: own + packages, legacyDigest: own, all: [] },
+  files: { digest: own + packages, digestWithoutPackages: own, all: [] },
 });
 
 test.for<[string, CodeOrigin, string, CodeOrigin, boolean]>([
@@ -35,17 +35,17 @@ test.for<[CodeOrigin, number, number]>([
   [filesOf('a', 'packages'), 253260496569844, 143093296493836],
   [{ name: 'v1' }, 74022505802745, 114147419582200],
 ])('a release of %j knows the id and the digest that Flotilla 0.10 computes', ([origin, id, code]) => {
-  expect(releaseWith(ADD, origin)).toMatchObject({ legacyIds: [id, expect.any(Number)], code });
+  expect(releaseWith(ADD, origin)).toMatchObject({ formerIds: [id, expect.any(Number)], code });
 });
 
-test('the legacy id of a text with thousands of tokens is the one that Flotilla 0.9 computes', () => {
+test('the former id of a text with thousands of tokens is the one that Flotilla 0.9 computes', () => {
   const functions = [{ name: 'add', parameters: 1, text: "db.run('a', 1);".repeat(1_024) }];
-  expect(legacyIdOf(1, functions, undefined)).toBe(166921101590088);
+  expect(formerIdOf(1, functions, undefined)).toBe(166921101590088);
 });
 
-test('the words of a function lack its comments, and its legacy id is the one that Flotilla 0.9 computes', () => {
+test('the words of a function lack its comments, and its former id is the one that Flotilla 0.9 computes', () => {
   expect(releaseWith("(db, { phone_number }) => /* room */ db.run('INSERT guest')", {})).toMatchObject({
-    legacyIds: [41710589744644],
+    formerIds: [41710589744644],
     functions: [{ name: 'add', parameters: 1, words: ['db', 'phonenumber', 'run', 'insert', 'guest'] }],
   });
 });

@@ -3,7 +3,7 @@ import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
 import { type MigrationList, type Release, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 import { parametersOf, syntaxOf } from './function-text.js';
-import { legacyIdOf } from '../migrations/legacy-release-id.js';
+import { formerIdOf } from '../migrations/former-release-id.js';
 import type { OwnFiles } from './own-files.js';
 import { sourceTokensOf } from './source-tokens.js';
 
@@ -30,14 +30,14 @@ export function releaseOf(
     RELEASE_IDS_FROM + digestOf([list.schema, list.migrations.map((each) => each.name), code, name]);
   // The name does not decide alone, since a team may give the version of its package, and seldom change that.
   const digest = digestOf([signatures, files?.digest ?? all.map(({ text }) => syntaxOf(text))]);
-  const knownTo10 = files?.legacyDigest ?? name;
-  const code = knownTo10 === undefined ? undefined : digestOf([signatures, knownTo10]);
-  // A named release gets another id than in Flotilla 0.10, so that each upgraded member adds the name to the record.
+  const ownCode = files?.digestWithoutPackages ?? name;
+  const code = ownCode === undefined ? undefined : digestOf([signatures, ownCode]);
+  // The id of a named release differs from its former ids, so that each member adds the name to a stored record.
   const id = idOf(name === undefined ? digest : digest + 1);
   return {
     ...list,
     id,
-    legacyIds: [idOf(code ?? digest), legacyIdOf(list.schema, all, module)].filter((each) => each !== id),
+    formerIds: [idOf(code ?? digest), formerIdOf(list.schema, all, module)].filter((each) => each !== id),
     digest,
     name,
     files: files?.all,

@@ -23,12 +23,12 @@ interface Case {
   readonly ran: Given[];
   readonly list: Given[];
   /** Release 0.8 has written the history. */
-  readonly isLegacy?: boolean;
+  readonly lacksHeader?: boolean;
   readonly reverted?: string[];
 }
 
-function pendingOf({ ran, list, isLegacy = false, reverted = [] }: Case): readonly number[] | 'conflict' {
-  const texts = isLegacy
+function pendingOf({ ran, list, lacksHeader = false, reverted = [] }: Case): readonly number[] | 'conflict' {
+  const texts = lacksHeader
     ? ran.map((each) => (typeof each === 'string' ? each : each[1]))
     : scriptsOf(ran).map(({ text }) => text);
   const { pending, conflict } = compareHistory(texts.map(identityOf), scriptsOf(list), reverted.map(idOf));
@@ -47,7 +47,7 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
     [1],
   ],
   ['older code', { ran: [TABLE, CENTS], list: [TABLE] }, []],
-  ['a late merge', { ran: [TABLE, CENTS], list: [TABLE, INDEX, CENTS], isLegacy: true }, [1]],
+  ['a late merge', { ran: [TABLE, CENTS], list: [TABLE, INDEX, CENTS], lacksHeader: true }, [1]],
   ['the same text again', { ran: [TABLE, CENTS], list: [TABLE, CENTS, CENTS] }, [2]],
   [
     'the same text in an earlier file',
@@ -71,12 +71,12 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
   ['the same with a wrong mark', { ran: [TABLE, INDEX], list: [TABLE, EDITED + CENTS], reverted: [INDEX] }, [1]],
   [
     'a wrong mark in a history of 0.8',
-    { ran: [TABLE, INDEX], list: [TABLE, EDITED + CENTS], isLegacy: true },
+    { ran: [TABLE, INDEX], list: [TABLE, EDITED + CENTS], lacksHeader: true },
     'conflict',
   ],
   [
     'a squash of 0.8, with its placeholder',
-    { ran: [TABLE, INDEX], list: [`${EDITED + TABLE}; SELECT 2`, `${EDITED}SELECT 1`, CENTS], isLegacy: true },
+    { ran: [TABLE, INDEX], list: [`${EDITED + TABLE}; SELECT 2`, `${EDITED}SELECT 1`, CENTS], lacksHeader: true },
     [2],
   ],
   [
@@ -124,7 +124,11 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
     { ran: [TABLE, CENTS], list: [TABLE, `${EDITED + CENTS} + 1`], reverted: [CENTS] },
     'conflict',
   ],
-  ['the same in a history of 0.8', { ran: [TABLE, CENTS], list: [TABLE, `${EDITED + CENTS} + 1`], isLegacy: true }, []],
+  [
+    'the same in a history of 0.8',
+    { ran: [TABLE, CENTS], list: [TABLE, `${EDITED + CENTS} + 1`], lacksHeader: true },
+    [],
+  ],
   [
     'a mark with an id',
     { ran: [TABLE, CENTS], list: [TABLE, `-- flotilla: edited from ${idOf(CENTS)}\n${CENTS} + 1`] },
@@ -132,7 +136,7 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
   ],
   [
     'a "down" part that 0.7 stored',
-    { ran: [`-- migrate:up\n${TABLE};\n-- migrate:down\nDROP TABLE rooms`], list: [TABLE], isLegacy: true },
+    { ran: [`-- migrate:up\n${TABLE};\n-- migrate:down\nDROP TABLE rooms`], list: [TABLE], lacksHeader: true },
     [],
   ],
 ])('a history is compared with %s', ([, given, pending]) => {

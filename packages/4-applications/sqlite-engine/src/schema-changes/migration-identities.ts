@@ -18,7 +18,7 @@ const FILLERS: ReadonlySet<string> = new Set(['if', 'not', 'exists', 'unique', '
 /** The migrations of a program that run. */
 export function listOf(all: readonly Migration[]): MigrationList {
   const toRun = all.filter(({ role }) => role === 'migration');
-  // Release 0.7 also ran the files that undo a migration, so the history of an imported file may have those.
+  // The history of an imported file may also have the files that undo a migration.
   const undone = all.filter(({ role }) => role === 'undo').map(({ sql }) => idOf(sql));
   const ids = undone.length === 0 ? [] : toRun.map(({ sql }) => idOf(sql));
   // A migration that named itself as reverted would run once more.
@@ -28,7 +28,7 @@ export function listOf(all: readonly Migration[]): MigrationList {
       (line) => !sql.includes(line.trim()),
     );
     const text = `-- flotilla: ran ${JSON.stringify(name)}\n${marks.join('')}${sql}`;
-    const { isLegacy: _isLegacy, otherIds, reverts, ...identity } = identityOf(text);
+    const { lacksHeader: _lacksHeader, otherIds, reverts, ...identity } = identityOf(text);
     const withDownPart = whole === sql ? [] : [idOf(whole)];
     return {
       ...identity,
@@ -48,7 +48,7 @@ export function identityOf(text: string): MigrationIdentity {
     isEdit: kind.toLowerCase() === 'edited',
     ids: rest.match(ID) ?? [],
   }));
-  // Release 0.7 stored the "down" part too.
+  // A row without a header may have the "down" part too.
   const sql = name === undefined ? upPartOf(text).sql : text;
   const steps = Array.from(stepsOf(sql), ({ tokens }) => tokens);
   return {
@@ -59,7 +59,7 @@ export function identityOf(text: string): MigrationIdentity {
     reverts: marks.flatMap(({ isEdit, ids }) => (isEdit ? [] : ids)),
     schemaChanges: [...new Set(steps.filter((tokens) => kindOf(tokens) === 'schema').map(startOf))],
     tables: [...new Set(steps.flatMap((tokens) => tableOf(tokens) ?? []))],
-    isLegacy: name === undefined,
+    lacksHeader: name === undefined,
   };
 }
 

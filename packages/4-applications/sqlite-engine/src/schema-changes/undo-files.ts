@@ -6,7 +6,7 @@ const UP_WORDS: ReadonlySet<string> = new Set(['up', 'upgrade', 'do']);
 const UP_NAME = /\.up\.sql$|^\d+\.do\.|^v\d[\d._]*__/i;
 /** Their counterparts, and `2.b.rollback.sql` of Yoyo. */
 const UNDO_NAME = /(?:^|\.)(?:down|undo|rollback)\.sql$|^\d+\.(?:down|undo)\.|^u\d[\d._]*__/i;
-/** These were never migrations. Release 0.7 ran all other files that undo one. */
+/** No history has these. It may have any other file that undoes a migration. */
 const DOWN_SUFFIX = /[._-]down\.sql$/i;
 const DOUBT =
   'its name does not tell whether it undoes another migration. If it does, end the name with ".down.sql". Otherwise end it with ".up.sql"';

@@ -68,7 +68,7 @@ function partsOf(script: string, markers: readonly Marker[]): { readonly up: str
   parts[part].push(script.slice(from));
   // The last statement of a part may lack its semicolon.
   const [up, down] = [parts.up.join(';\n'), parts.down.join(';\n')];
-  // A script that undoes nothing works with release 0.7, which compares all of its text with the history.
+  // A script that undoes nothing stays whole, since stored histories and checksums have all of its text.
   return { up: parts.up.length === 1 && firstToken(down) === undefined ? script : up, down };
 }
 

@@ -1,7 +1,6 @@
 // Which migrations a tenant has run. Asking migrates nothing.
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
-import { incompatibleVersion, isFlotillaError } from '@flotilla/errors/internal';
 import { callOf } from '@flotilla/machine-format/internal';
 import { sendAdminRequest } from './admin-requests.js';
 
@@ -22,10 +21,5 @@ export async function historyOfTenant(
   key: string,
   options: InstanceOptions,
 ): Promise<RunMigration[]> {
-  try {
-    return (await sendAdminRequest(parts, 'query', key, callOf(READ_HISTORY, []), options)) as RunMigration[];
-  } catch (error) {
-    if (!isFlotillaError(error, 'InvalidArgument') || error.details.argument !== 'name') throw error;
-    throw incompatibleVersion('0.11', '0.10', 'the migrations of tenants can be listed once all members run 0.11');
-  }
+  return (await sendAdminRequest(parts, 'query', key, callOf(READ_HISTORY, []), options)) as RunMigration[];
 }

@@ -1,5 +1,6 @@
 // What a cluster remembers of its deploys. Tenants are migrated at their next use, so their own histories cannot tell
 // a migration that was taken back from one that was edited.
+import { formerIdIn } from '../migrations/former-release-id.js';
 import { compareHistory, type MigrationIdentity } from './migration-identity.js';
 import type { Release } from './release.js';
 
@@ -8,11 +9,11 @@ const RELEASES_MAX = 32;
 
 /** A migration, as the record has it. */
 export interface RecordedMigration extends MigrationIdentity {
-  /** From release 0.10: the id and the name of each text that it had before an edit. Tenants may have run those. */
+  /** The id and the name of each text that it had before an edit. Tenants may have run those. */
   readonly earlier?: readonly (readonly [id: string, name: string])[];
 }
 
-/** It is stored as JSON. A later release may add fields. */
+/** It is stored as JSON. A stored record may lack the optional fields. */
 export interface DeployRecord {
   /** The number of the last deploy, and its release. */
   readonly deploy: number;
@@ -25,7 +26,7 @@ export interface DeployRecord {
   readonly covering: readonly number[];
   /** The last releases, each with the number of its first deploy. */
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
-  /** From release 0.11: the digest of the code of the last releases, each with the number of its first deploy. */
+  /** The digest of the code of the last releases, each with the number of its first deploy. */
   readonly digests?: readonly (readonly [digest: number, deploy: number])[];
   /** By node id: the release with which each member has last passed, and the number of that deploy. */
   readonly members: Readonly<Record<number, MemberDeploy>>;
@@ -34,7 +35,7 @@ export interface DeployRecord {
 interface MemberDeploy {
   readonly release: number;
   readonly deploy: number;
-  /** From release 0.11: the option `release`. See `DeployedRelease` for the other field. */
+  /** The option `release`. See `DeployedRelease` for the other field. */
   readonly name?: string | undefined;
   readonly hasKeptName?: true;
 }
@@ -70,27 +71,12 @@ function withEarlierTexts(identity: MigrationIdentity, before: RecordedMigration
 /** The number of a release's first deploy, if the record still has it. */
 export function firstDeployOf(record: DeployRecord | undefined, release: Release): number | undefined {
   const firstDeploys = new Map<number | undefined, number>(record?.firstDeploys);
-  return firstDeploys.get(release.id) ?? firstDeploys.get(legacyIdIn(record, release));
-}
-
-/**
- * The id under which members of an earlier Flotilla run the same program, if any still does. An upgrade of Flotilla is
- * no deploy: it must neither move the calls to the upgraded members, nor refuse any.
- */
-function legacyIdIn(record: DeployRecord | undefined, { legacyIds = [] }: Release): number | undefined {
-  const firstDeploys = record?.firstDeploys ?? [];
-  return legacyIds.find((legacyId) => {
-    if (!Object.values(record?.members ?? {}).some(({ release }) => release === legacyId)) return false;
-    const [, first] = firstDeploys.find(([id]) => id === legacyId) ?? [];
-    // Only one release takes its place. A second one has changed what the earlier Flotilla does not see.
-    const successors = firstDeploys.filter(([id, deploy]) => deploy === first && !legacyIds.includes(id));
-    return successors.length === 0;
-  });
+  return firstDeploys.get(release.id) ?? firstDeploys.get(formerIdIn(record, release));
 }
 
 /** Whether the cluster has never run a release, also not under an earlier Flotilla. */
-export function isNewDeploy({ firstDeploys }: DeployRecord, { id, legacyIds = [] }: Release): boolean {
-  return !firstDeploys.some(([known]) => known === id || legacyIds.includes(known));
+export function isNewDeploy({ firstDeploys }: DeployRecord, { id, formerIds = [] }: Release): boolean {
+  return !firstDeploys.some(([known]) => known === id || formerIds.includes(known));
 }
 
 /**
@@ -126,7 +112,7 @@ export function withDeploy(
   release: Release,
   { member, members }: { readonly member: number; readonly members: readonly number[] },
 ): DeployRecord {
-  const isLastDeploy = record !== undefined && [release.id, legacyIdIn(record, release)].includes(record.release);
+  const isLastDeploy = record !== undefined && [release.id, formerIdIn(record, release)].includes(record.release);
   const deploy = isLastDeploy ? record.deploy : (record?.deploy ?? 0) + 1;
   const earlier = [
     ...(record?.migrations ?? []).map((each, position) => ({ ...each, position })),

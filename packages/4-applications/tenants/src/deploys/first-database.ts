@@ -58,7 +58,7 @@ export class FirstDatabase {
     if (obstacle !== undefined) throw notReady(obstacle);
   }
 
-  /** A tenant shows that all members keep files, as in the folders of release 0.8, or in a restored cluster. */
+  /** A tenant shows that all members keep files, also where group 0 has not recorded it, as after a restore. */
   get #hasFiles(): boolean {
     return this.#member.replicas.all().some(({ directory }) => !directory.isEmpty);
   }

@@ -10,7 +10,7 @@ export interface MigrationIdentity {
   readonly id: string;
   /** The ids of its other forms: with its "down" part, and before the edits that its marks name. */
   readonly otherIds: readonly string[];
-  /** The name of its file; empty in a list, and in a history of release 0.8. */
+  /** The name of its file; empty in a list, and in a row without a header. */
   readonly name: string;
   /** Whether it is marked as edited, without the id of its earlier text. */
   readonly hasBareMark: boolean;
@@ -19,8 +19,8 @@ export interface MigrationIdentity {
   /** How each of its changes of the schema begins, and the tables that it writes. */
   readonly schemaChanges: readonly string[];
   readonly tables: readonly string[];
-  /** For a row of a history: whether release 0.8 wrote it, which took any marked text for an edit. */
-  readonly isLegacy?: boolean;
+  /** For a row of a history: whether it has no header. Its writer took any marked text for an edit. */
+  readonly lacksHeader?: boolean;
 }
 
 /** A migration that may or may not be an edit of one that has run. */
@@ -68,29 +68,6 @@ export function compareHistory(
   return { pending, done: pairs.done(), unknown: unknown.map((row) => history[row] as MigrationIdentity), conflict };
 }
 
-/**
- * The same for the history of a tenant. Flotilla 0.9 let a team rename a migration that was marked as edited, and did
- * not note its earlier text. So a marked migration may be an edit of a row whose name no migration has any more.
- */
-export function compareTenantHistory(
-  history: readonly MigrationIdentity[],
-  list: readonly MigrationIdentity[],
-  reverted: readonly string[] = [],
-): Comparison {
-  return compareHistory(history, list, reverted, (ran, migration, context) => {
-    const mayBeRenamed =
-      (migration.hasBareMark || ran.hasBareMark) &&
-      !context.wasReverted &&
-      ran.name !== '' &&
-      !list.some(({ name }) => name === ran.name) &&
-      (ran.tables.some((table) => migration.tables.includes(table)) ||
-        ran.schemaChanges.some((change) => migration.schemaChanges.includes(change)));
-    const verdict = verdictOn(ran, migration, context);
-    if (verdict !== 'other' || !mayBeRenamed) return verdict;
-    return context.isInItsPlace ? 'edit' : 'unclear';
-  });
-}
-
 /** Whether a database with the first migrations needs none of the others. */
 export function includesAll(migrations: readonly MigrationIdentity[], others: readonly MigrationIdentity[]): boolean {
   const declared = new Set(migrations.flatMap(({ reverts }) => reverts));
@@ -114,7 +91,7 @@ export function conflictText({ id, name, schemaChanges, tables }: MigrationIdent
 type Verdict = 'edit' | 'other' | 'unclear';
 
 /** For a migration and a row whose texts differ. */
-function verdictOn(
+export function verdictOn(
   ran: MigrationIdentity,
   migration: MigrationIdentity,
   { isInItsPlace, wasReverted }: { readonly isInItsPlace: boolean; readonly wasReverted: boolean },
@@ -127,9 +104,10 @@ function verdictOn(
   // A migration that was merged late stands elsewhere in a history than in the list, and shifts the places of others.
   if (isMarked && shares('schemaChanges') && (isInItsPlace || !wasReverted)) return 'edit';
   if (!isInItsPlace) return 'other';
-  // With release 0.8, a squash left such placeholders. To skip one loses nothing.
+  // A squash may have left such a placeholder. To skip one loses nothing.
   if (migration.hasBareMark && migration.schemaChanges.length + migration.tables.length === 0) return 'edit';
-  if (isMarked && ran.schemaChanges.length === 0 && shares('tables')) return ran.isLegacy === true ? 'edit' : 'unclear';
+  if (isMarked && ran.schemaChanges.length === 0 && shares('tables'))
+    return ran.lacksHeader === true ? 'edit' : 'unclear';
   return wasReverted ? 'other' : 'unclear';
 }
 

@@ -31,8 +31,8 @@ test.for<[string, string, number]>([
 
 test('an upgrade of Flotilla makes no release newer, but the next change that only the new id shows does', () => {
   let record: DeployRecord | undefined;
-  const start = (member: number, id: number, legacyId?: number): DeployedRelease => {
-    const release = { id, ...(legacyId && { legacyIds: [legacyId] }), schema: 1, migrations: [], functions: [] };
+  const start = (member: number, id: number, formerId?: number): DeployedRelease => {
+    const release = { id, ...(formerId && { formerIds: [formerId] }), schema: 1, migrations: [], functions: [] };
     record = withDeploy(record, release, { member, members: [1, 2, 3] });
     return { ...release, deploy: record.deploy, firstDeploy: firstDeployOf(record, release)!, reverted: [] };
   };
@@ -93,14 +93,14 @@ test.for<[string, string, number[], number]>([
 });
 
 test('once no member has its earlier id, a program that comes back is a deploy like any other', () => {
-  const deploy = (record: DeployRecord | undefined, id: number, legacyIds: number[] = []) =>
-    withDeploy(record, { id, legacyIds, schema: 1, migrations: [], functions: [] }, { member: 1, members: [1] });
+  const deploy = (record: DeployRecord | undefined, id: number, formerIds: number[] = []) =>
+    withDeploy(record, { id, formerIds, schema: 1, migrations: [], functions: [] }, { member: 1, members: [1] });
   expect(deploy(deploy(deploy(undefined, 10), 20), 11, [10]).firstDeploys.at(-1)).toEqual([11, 3]);
 });
 
 test('members of Flotilla 0.9 and 0.10 that run one program are as new as a member of this release', () => {
-  const deploy = (record: DeployRecord | undefined, member: number, id: number, legacyIds: number[]) =>
-    withDeploy(record, { id, legacyIds, schema: 1, migrations: [], functions: [] }, { member, members: [1, 2, 3] });
+  const deploy = (record: DeployRecord | undefined, member: number, id: number, formerIds: number[]) =>
+    withDeploy(record, { id, formerIds, schema: 1, migrations: [], functions: [] }, { member, members: [1, 2, 3] });
   const record = deploy(deploy(deploy(undefined, 1, 9, []), 2, 10, [9]), 3, 11, [10, 9]);
   expect(record.firstDeploys.map(([, first]) => first)).toEqual([1, 1, 1]);
 });

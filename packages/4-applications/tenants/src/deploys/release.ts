@@ -39,8 +39,8 @@ export interface ReleaseFile {
 export interface Release extends MigrationList {
   /** A digest of the migrations, the code and the name. */
   readonly id: number;
-  /** The ids that Flotilla 0.10 and 0.9 give the same program. Only its own member knows them. */
-  readonly legacyIds?: readonly number[];
+  /** The other ids under which a stored record may have the same program. Only its own member knows them. */
+  readonly formerIds?: readonly number[];
   /** A digest of the code alone. Only its own member knows it. */
   readonly digest?: number;
   /** The option `release`. */
@@ -66,7 +66,7 @@ export interface DeployedRelease extends Release {
 
 const texts = list(utf8());
 export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
-  Omit<DeployedRelease, 'legacyIds' | 'digest' | 'name' | 'files' | 'hasKeptName'>
+  Omit<DeployedRelease, 'formerIds' | 'digest' | 'name' | 'files' | 'hasKeptName'>
 >({
   id: varint,
   deploy: varint,
@@ -74,7 +74,7 @@ export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
   reverted: texts,
   schema: u32,
   migrations: list(
-    struct<Omit<MigrationScript, 'isLegacy'>>({
+    struct<Omit<MigrationScript, 'lacksHeader'>>({
       id: utf8(),
       otherIds: texts,
       name: utf8(),

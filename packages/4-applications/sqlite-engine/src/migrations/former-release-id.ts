@@ -9,7 +9,7 @@ const TOKEN =
 const PART_TOKENS = 1_024;
 
 /** @param functions In the order of their names */
-export function legacyIdOf(
+export function formerIdOf(
   schema: number,
   functions: readonly { readonly name: string; readonly text: string; readonly parameters: number }[],
   module: string | undefined,

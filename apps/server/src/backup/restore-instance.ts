@@ -162,7 +162,7 @@ async function planWork(
   const timersSet = Math.max(saved.head.timersSet, live?.timersSet ?? 0);
   const head = { ...saved.head, id, saveId: parts > 0 ? id : 0, parts, timeMs: nowMs, timers, timersSet };
   return {
-    head: { suffix: '', value: saved.head.legacy ?? encodeHead(head) },
+    head: { suffix: '', value: saved.head.former ?? encodeHead(head) },
     work: [...work.values()],
     report: restoreReportOf(saved.work, { nowMs, stillAwaited }, saved.backupAtMs),
   };

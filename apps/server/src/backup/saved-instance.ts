@@ -23,7 +23,7 @@ export interface SavedInstance {
   readonly head: Head;
   /** Its patches, if the head does not have them. */
   readonly parts: readonly Uint8Array[];
-  /** Keys that are restored as they are: its list of index entries, and the state behind a head of cluster level 3. */
+  /** Keys that are restored as they are: its list of index entries, and the state behind a `former` head. */
   readonly otherKeys: readonly Put[];
   readonly work: SavedWork;
   readonly backupAtMs: number;
@@ -48,9 +48,9 @@ export async function savedInstance(backup: SavedPairs, headKey: string): Promis
     if (found !== undefined) return found.value;
     throw invalidArgument('backup', `${backup.name} lacks a part of the state, as during an import. Use another one`);
   });
-  const isLegacyState = (suffix: string): boolean =>
-    head.legacy !== undefined && suffix !== '' && suffix !== IMPORTED_SUFFIX && suffix < SAVE_DELETES_UNTIL;
-  const otherKeys = keys.filter(({ suffix }) => suffix === ENTRIES_SUFFIX || isLegacyState(suffix));
+  const isFormerState = (suffix: string): boolean =>
+    head.former !== undefined && suffix !== '' && suffix !== IMPORTED_SUFFIX && suffix < SAVE_DELETES_UNTIL;
+  const otherKeys = keys.filter(({ suffix }) => suffix === ENTRIES_SUFFIX || isFormerState(suffix));
   const work = decodeSavedWork(encodeKeys(keys.filter(({ suffix }) => suffix >= SAVE_DELETES_UNTIL)));
   return { head, parts, otherKeys, work, backupAtMs };
 }

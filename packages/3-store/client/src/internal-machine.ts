@@ -5,7 +5,14 @@ export { CallOrder, type Send } from './machine/call-order.js';
 export { type CallerParts, callerPartsOf } from './machine/caller-parts.js';
 export { ClientCaller, type StateAnswer } from './machine/client-caller.js';
 export { followQuery } from './machine/followed-query.js';
-export { fetchPairs, type Pairs, READS_APPENDS, stateDecoder, type StateReader } from './machine/instance-reader.js';
+export {
+  fetchPairs,
+  headAmong,
+  READS_APPENDS,
+  type StateDecoder,
+  stateDecoder,
+  type StateReader,
+} from './machine/instance-reader.js';
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';
 export { listInstances, showInstance } from './machine/listing.js';
 export { OPEN_TELEMETRY, traceIn } from './machine/open-telemetry.js';

@@ -103,7 +103,7 @@ export class CallDispatcher implements CallHandler {
     const [groups, machines] = [this.#groups, this.#machines];
     this.#member ??= { node, peers, runtime, groups, machines, tenants: () => this.databases };
     // Other members may pass the gate first, and ask this one about its code.
-    this.typed ??= new MachineHandler(this.#member, this.level3.legacyInstances(node), this.#options);
+    this.typed ??= new MachineHandler(this.#member, this.level3.formerInstances(node), this.#options);
     if (gateRefusal(node) !== undefined) return;
     this.typed.tick();
     this.level3.tick(this.#member, this.typed);

@@ -14,7 +14,7 @@ export interface QueryContext {
   /**
    * In a timer, a message, `done`, `failed` and a call of an effect: the version of the machine that wrote the
    * arguments, which `migrate` does not convert. For a message, it is a version of the sender's machine. Undefined in
-   * any other call, and for work that release 0.5 stored.
+   * any other call, and if the version is unknown.
    */
   readonly argumentsVersion?: number | undefined;
 }
@@ -95,7 +95,7 @@ export interface EffectContext {
   readonly key: string | undefined;
   /** 1, and one more for each earlier attempt that has thrown, or that a stop or a crash may have interrupted. */
   readonly attempt: number;
-  /** The version of the machine whose command ordered the effect. Undefined if release 0.5 stored it. */
+  /** The version of the machine whose command ordered the effect. Undefined if it is unknown. */
   readonly argumentsVersion?: number | undefined;
   /** Aborts when the attempt times out, the effect is cancelled or dropped, or this member stops. */
   readonly signal: AbortSignal;

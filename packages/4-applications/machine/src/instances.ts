@@ -3,7 +3,7 @@ import { type ClientSource, instancesFrom } from '@flotilla/client/internal/mach
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { MemberCaller } from './caller/member-caller.js';
 import type { AnyMachine } from './machine-types.js';
-import { level3Reader } from './migrations/caller-reader.js';
+import { anyStateDecoder } from './migrations/caller-reader.js';
 
 /**
  * The instances of a machine, for a caller that has its code.
@@ -22,6 +22,7 @@ export function instancesOf<M extends AnyMachine>(
     gate,
     names: [...Object.keys(machine.commands), ...Object.keys(machine.queries)],
     client: typeof client === 'function' ? client : () => client,
-    callerOf: (parts) => new MemberCaller(machine, parts, level3Reader(machine), localNode),
+    callerOf: (parts) =>
+      new MemberCaller(machine, parts, (headKey) => anyStateDecoder(machine, parts.runtime, headKey), localNode),
   });
 }

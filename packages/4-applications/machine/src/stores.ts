@@ -7,7 +7,7 @@ import type { TimerOptions } from './replica/machine-handler.js';
 
 interface MachineStores {
   readonly groups: KvGroups;
-  /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
+  /** Waits briefly until no restart can replay calls from a log of a former format. Never rejects. */
   readonly finishUpgrade: () => Promise<void>;
   /**
    * Starts no more effects on this member. Resolves when the running ones have ended and are recorded. The signal

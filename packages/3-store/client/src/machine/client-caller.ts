@@ -1,4 +1,3 @@
-import { notReady } from '@flotilla/errors/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, STATE_END } from '@flotilla/protocol/internal';
 import { callOf, type FieldPath, isRefusal, settle, unnotedFields } from '@flotilla/machine-format/internal';
@@ -164,9 +163,7 @@ export class ClientCaller implements MachineCaller {
 
   /** It decodes the stored state. Only where that needs `initial` or `migrate`, it asks a member. */
   readerOf(headKey: string): StateReader {
-    const decode = stateDecoder(this.#runtime, headKey, () => {
-      throw notReady('only a member can read an instance of release 0.3');
-    });
+    const decode = stateDecoder(this.#runtime, headKey);
     let version = Infinity;
     let fields: readonly FieldPath[] = [];
     const ask = async (args: readonly unknown[], options: InstanceOptions): Promise<object | undefined> => {
@@ -178,7 +175,7 @@ export class ClientCaller implements MachineCaller {
       range: { key: headKey, end: headKey + STATE_END },
       stateOf: async (pairs, options) => {
         const head = headAmong(pairs, headKey);
-        const needsCode = (): boolean => head.id === 0 || head.legacy !== undefined || head.version < version;
+        const needsCode = (): boolean => head.id === 0 || head.former !== undefined || head.version < version;
         if (needsCode()) {
           const converted = await ask([head.id, false, READS_APPENDS], options);
           if (needsCode()) return converted;

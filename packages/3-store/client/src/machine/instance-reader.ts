@@ -7,7 +7,6 @@ import {
   NO_HEAD,
   type ReadKey,
   savePrefix,
-  type ShapedState,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BasicCalls } from '../core/basic-client.js';
@@ -60,12 +59,10 @@ export function headAmong(pairs: Pairs, headKey: string): Head {
   return stored === undefined ? NO_HEAD : intactHead(stored.value, stored.modRevision);
 }
 
+export type StateDecoder = (pairs: Pairs) => Promise<InstanceState>;
+
 /** Decodes one instance as it is stored. Each call applies only the patches since the last one. */
-export function stateDecoder(
-  runtime: Runtime,
-  headKey: string,
-  legacyState: (head: Uint8Array, read: ReadKey) => ShapedState,
-): (pairs: Pairs) => Promise<InstanceState> {
+export function stateDecoder(runtime: Runtime, headKey: string): StateDecoder {
   let last: InstanceState | undefined;
   let seenRevision = 0;
   return async (pairs) => {
@@ -80,7 +77,6 @@ export function stateDecoder(
     }
     const head = headAmong(pairs, headKey);
     const read: ReadKey = (suffix) => pairs.get(headKey + suffix)?.value;
-    const source = { head, read, legacyState: () => legacyState(head.legacy as Uint8Array, read) };
-    return (last = await inSlices(runtime, loadState(source, last, new Set())));
+    return (last = await inSlices(runtime, loadState({ head, read }, last, new Set())));
   };
 }

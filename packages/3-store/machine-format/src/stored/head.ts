@@ -1,7 +1,7 @@
 import { type ByteReader, type ByteWriter, decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
-import { LEVEL_3_HEAD_FORMAT, readLevel3Head } from '../migrations/level-3-head.js';
+import { decodeFormerHead } from '../migrations/level-3-head.js';
 import { damagedInstance } from './damage.js';
 import { noStateInTenants, TENANT_HEAD_FORMAT } from './tenant-heads.js';
 
@@ -31,8 +31,11 @@ export interface Head {
    * fields.
    */
   readonly hasAppends?: boolean | undefined;
-  /** The whole head, if the instance is still stored as cluster level 3 did it. Then `id` is its revision. */
-  readonly legacy?: Uint8Array;
+  /**
+   * The whole head, if it has a former format. The state is then in keys that only the machine's code can read, and
+   * the next change saves it whole.
+   */
+  readonly former?: Uint8Array;
 }
 
 export const NO_HEAD: Head = {
@@ -66,9 +69,7 @@ function write(writer: ByteWriter, head: Head): void {
 }
 
 function read(reader: ByteReader): Head {
-  const format = reader.u8();
-  if (format === LEVEL_3_HEAD_FORMAT) return { ...NO_HEAD, ...readLevel3Head(reader) };
-  if (format !== FORMAT) reader.fail('unknown format');
+  reader.u8();
   const head = {
     id: reader.u64(),
     version: reader.varint(),
@@ -94,8 +95,8 @@ export function encodeHead(head: Head): Uint8Array {
 
 /** @throws {FlotillaError} MalformedFrame if a client has overwritten it */
 export function decodeHead(bytes: Uint8Array, modRevision: number): Head {
-  const head = decode({ read }, bytes, NOT_A_HEAD);
-  return bytes[0] === LEVEL_3_HEAD_FORMAT ? { ...head, id: modRevision, legacy: bytes } : head;
+  if (bytes[0] === FORMAT) return decode({ read }, bytes, NOT_A_HEAD);
+  return { ...NO_HEAD, ...decodeFormerHead(bytes, modRevision, NOT_A_HEAD) };
 }
 
 /** The head for a call or a reader. @throws {FlotillaError} InvalidArgument if a client has overwritten it */

@@ -12,7 +12,7 @@ export interface ShapedState {
   readonly version: number;
   readonly value: object;
   readonly size: number;
-  /** The fields of `initial` that it lacks on purpose. Undefined if a release before 0.7 has stored it. */
+  /** The fields of `initial` that it lacks on purpose. Undefined if they are unknown. */
   readonly deleted?: readonly FieldPath[] | undefined;
 }
 
@@ -28,8 +28,6 @@ export interface InstanceState {
 export interface InstanceSource {
   readonly head: Head;
   readonly read: ReadKey;
-  /** The state of an instance with a legacy head. */
-  legacyState(): ShapedState;
 }
 
 export function absentState(): InstanceState {
@@ -41,7 +39,7 @@ export function stateOf(head: Head, current: ShapedState): InstanceState {
 }
 
 /**
- * Decodes an instance. It reads the source only before its first pause.
+ * Decodes an instance whose head has no `former` format. It reads the source only before its first pause.
  *
  * @param known An earlier, committed state of the instance. It is used up, unless `copies` is given
  * @param copies See `applyPatch`
@@ -50,7 +48,6 @@ export function stateOf(head: Head, current: ShapedState): InstanceState {
 export function* loadState(source: InstanceSource, known?: InstanceState, copies?: Set<unknown>): Steps<InstanceState> {
   const { head } = source;
   if (known?.head.id === head.id) return known;
-  if (head.legacy !== undefined) return stateOf(head, source.legacyState());
   const start =
     head.parts > 0 && known?.head.saveId === head.saveId && known.head.parts <= head.parts ? known : undefined;
   let rest = head.parts === 0 ? head.inline : partsFrom(source, start?.head.parts ?? 0);

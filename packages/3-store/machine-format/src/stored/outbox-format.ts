@@ -32,7 +32,7 @@ export interface OutboxItem {
   readonly to?: { readonly machine: string; readonly key: string | undefined };
   /** When its command ran, in ms since 1970. With `isCommand`, when that has failed. */
   readonly createdAtMs: number;
-  /** The version of the machine in which its command ran. Undefined if release 0.5 stored it. */
+  /** The version of the machine in which its command ran. Undefined if it is unknown. */
   readonly version?: number | undefined;
   /** The commands that get its result and its final error. */
   readonly done?: string | undefined;
@@ -59,15 +59,15 @@ export interface OutboxItem {
   /** Set for a timer whose command, or a parameter of it, is missing. It runs by itself once that code is back. */
   readonly awaitsCode?: boolean | undefined;
   /**
-   * Set for a timer that has failed below cluster level 10. The `cancel` of release 0.9 does not find it. If that has
-   * led since, your program may have set another timer in its place.
+   * Set for a failed timer that a `cancel` may have missed, so that your program may have set another timer in its
+   * place. Only stored data has it.
    */
   readonly mayBeCancelled?: boolean | undefined;
 }
 
 /** An item with what only members need. */
 export interface StoredOutboxItem extends OutboxItem {
-  /** The only process that may start the effect without a further entry. Empty for none; undefined from release 0.5. */
+  /** The only process that may start the effect without a further entry. Empty for none; undefined if unknown. */
   readonly runner?: string;
   /** The interruptions in a row in which its runner vanished. */
   readonly crashes?: number;
@@ -85,8 +85,8 @@ export interface StoredOutboxItem extends OutboxItem {
   readonly resultLost?: boolean;
   /**
    * How many of the arguments the code that ordered the work would have read. Code with fewer parameters must not run
-   * it. The other two say that of its `done` and `failed`. Release 0.10 also counted the parameters that are never
-   * read, and earlier releases noted nothing.
+   * it. The other two say that of its `done` and `failed`. A stored count may be missing, or include parameters
+   * that are never read.
    */
   readonly argumentsTaken?: number | undefined;
   readonly takenByDone?: number;

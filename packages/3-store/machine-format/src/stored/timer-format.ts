@@ -31,7 +31,7 @@ export interface EndedWork {
   readonly resultLost: boolean;
 }
 
-/** What the id of a timer says beside its time. Earlier releases ignore what they do not know of it. */
+/** What the id of a timer says beside its time. A stored id may lack any of it. */
 export interface TimerNotes {
   /** That of the machine which wrote the arguments. */
   readonly version?: number | undefined;
@@ -48,17 +48,17 @@ export function timerIdOf(atMs: number, number: number, notes: TimerNotes = {}):
   return version === undefined ? id : `${id}-${version}`;
 }
 
-/** Undefined for a timer of release 0.5 or earlier. */
+/** Undefined if the id does not tell it. */
 export function versionOfTimer(id: string): number | undefined {
   return Number(id.split('-')[2]) || undefined;
 }
 
-/** See `TimerNotes`. It is 0 for a timer of release 0.9 or earlier. */
+/** See `TimerNotes`. It is 0 if the id does not tell it. */
 export function takenByTimer(id: string): number {
   return Number(/\.(\d+)/.exec(id)?.[1] ?? 0);
 }
 
-/** Undefined for a timer of `this.schedule`, and for one of release 0.7 or earlier. */
+/** Undefined for a timer of `this.schedule`, and if the id does not name the work. */
 export function workOfTimer(timerId: string): EndedWork | undefined {
   const [id, lost] = timerId.split('-').slice(3);
   return id === undefined ? undefined : { id, resultLost: lost !== undefined };

@@ -51,7 +51,7 @@ const DECODING: DecodeOptions = {
     [TAG.date]: (content) => dateOf(Number(content())),
     [TAG.set]: (content) => new Set(content() as unknown[]),
     [TAG.map]: (content) => new Map(content.entries()),
-    // It changes no value (RFC 8949, section 3.4.6). Releases 0.8 to 0.11 put it before some arguments.
+    // It changes no value (RFC 8949, section 3.4.6). Stored arguments may have it, and release 0.11 sends it.
     [TAG.selfDescribed]: (content) => content(),
   },
 };

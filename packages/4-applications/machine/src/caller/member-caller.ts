@@ -6,13 +6,12 @@ import {
   fetchPairs,
   type MachineCaller,
   type OwnIndex,
-  type Pairs,
   READS_APPENDS,
   type Send,
   sendCalls,
   standInFor,
   type StateAnswer,
-  stateDecoder,
+  type StateDecoder,
   type StateReader,
 } from '@flotilla/client/internal/machine';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, instanceOfHead } from '@flotilla/protocol/internal';
@@ -21,20 +20,17 @@ import {
   type InstanceState,
   isReturned,
   settle,
-  type ReadKey,
   type Reply,
-  type ShapedState,
   thrownBy,
 } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../machine-types.js';
 import { MachineCode } from '../instance/machine-code.js';
 import { timeAfter } from '../instance/instance-time.js';
 
-/** After the key of a head, it ends the keys before the timers. They include the state of cluster level 3. */
+/** After the key of a head, it ends the keys before the timers. They include the state in any format. */
 const STATE_KEYS_END = '/t';
 
-/** Makes the function that computes one instance's state from the keys of level 3. */
-export type LegacyReaderOf = (headKey: string) => (head: Uint8Array, read: ReadKey) => ShapedState;
+type DecoderOf = (headKey: string) => StateDecoder;
 
 /**
  * Calls one machine with its code at hand. Commands run in the version that the members use, as those of clients do.
@@ -46,16 +42,16 @@ export class MemberCaller implements MachineCaller {
   readonly #machine: AnyMachine;
   readonly #code: MachineCode;
   readonly #parts: CallerParts;
-  readonly #legacyReaderOf: LegacyReaderOf;
+  readonly #decoderOf: DecoderOf;
   readonly #localNode: () => number;
 
   /** @param localNode The node that serves local queries; 0 for any */
-  constructor(machine: AnyMachine, parts: CallerParts, legacyReaderOf: LegacyReaderOf, localNode: () => number) {
+  constructor(machine: AnyMachine, parts: CallerParts, decoderOf: DecoderOf, localNode: () => number) {
     this.#machine = machine;
     this.version = machine.version;
     this.#code = new MachineCode(machine);
     this.#parts = parts;
-    this.#legacyReaderOf = legacyReaderOf;
+    this.#decoderOf = decoderOf;
     this.#localNode = localNode;
     this.order = new CallOrder(parts.runtime, parts.settings);
   }
@@ -125,10 +121,6 @@ export class MemberCaller implements MachineCaller {
   ownIndex(name: string): OwnIndex | undefined {
     const newest = this.#code.newestIndexes.find((index) => index.name === name);
     return newest && { asker: { node: this.#localNode(), text: newest.signature, declared: newest.declared } };
-  }
-
-  #decoderOf(headKey: string): (pairs: Pairs) => Promise<InstanceState> {
-    return stateDecoder(this.#parts.runtime, headKey, this.#legacyReaderOf(headKey));
   }
 }
 

@@ -6,7 +6,7 @@ const TOKEN = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/.*|\/\*[^]*?\*\/|[\w$]+|=>|\S/g
 /**
  * Changes when the function is edited. It ignores spaces, comments, quotes, optional signs and the name of the
  * parameter, but not all that bundlers and runtimes change. So it is just the first choice for the id of a new
- * version. Stored indexes of release 0.7 have it as their id, so it must stay as it is.
+ * version. Stored indexes have it as their id, so it must stay as it is.
  */
 export function signatureOf(name: string, version: number, valueOf: (state: never) => unknown): string {
   const tokens = (String(valueOf).match(TOKEN) ?? []).filter((token) => !/^(\/[/*]|;$)/.test(token));

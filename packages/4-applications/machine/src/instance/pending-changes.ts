@@ -73,7 +73,7 @@ export class PendingChanges {
     this.timers = { timers: state.head.timers, timersSet: state.head.timersSet, timerOf };
     this.state = state;
     this.timeMs = state.head.timeMs;
-    this.patches = state.head.legacy === undefined ? [] : undefined;
+    this.patches = state.head.former === undefined ? [] : undefined;
   }
 
   /** The bytes of patches, timers, effects and messages. */

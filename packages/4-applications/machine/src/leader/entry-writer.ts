@@ -122,7 +122,7 @@ export class EntryWriter {
     const base = this.#base;
     if (patches === undefined || (patches.length > 0 && this.#isSaveDue)) {
       this.#putHead(this.#changes.fitsInHead(state.current.size) ? this.#saveInHead() : yield* this.#saveInParts());
-      return base.parts > 0 || base.legacy !== undefined ? savePrefix(this.#id) : undefined;
+      return base.parts > 0 || base.former !== undefined ? savePrefix(this.#id) : undefined;
     }
     if (patches.length > 0) this.#putHead(this.#append(concat(patches)));
     else if ((timerChanges !== undefined || hasNewEntries || needsNewHead) && base.id !== 0) this.#putHead(base);
@@ -188,15 +188,15 @@ export class EntryWriter {
   }
 
   /**
-   * The first part also deletes what an interrupted change has left. A legacy head still needs its other keys.
+   * The first part also deletes what an interrupted change has left. A `former` head still needs its other keys.
    *
    * An empty part 0 of the reply tells staged parts from imported ones. Each entry puts it, since a removal may come
    * between two.
    */
   #stagePart(suffix: string, value: Uint8Array): Promise<unknown> {
-    const { id, saveId, legacy } = this.#base;
+    const { id, saveId, former } = this.#base;
     const isFirst = this.#staged.length === 0;
-    const keepOnly = isFirst && legacy === undefined ? savePrefix(saveId) : undefined;
+    const keepOnly = isFirst && former === undefined ? savePrefix(saveId) : undefined;
     const mark = { suffix: replySuffix(this.#id, 0), value: new Uint8Array(0) };
     if (isFirst) this.#staged.push(mark.suffix);
     this.#staged.push(suffix);

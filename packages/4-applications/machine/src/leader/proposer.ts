@@ -267,8 +267,8 @@ export class Proposer {
         .then((isApplied) => (isApplied ? undefined : Promise.reject(staleRun())));
     return this.#entries.change(group, store, address, function* ({ state: { head } }) {
       if (!mayChange()) return [undefined, false];
-      // A legacy head still needs its other keys.
-      if (head.legacy === undefined) yield log({ ...emptyEntry(head.id), keepOnly: savePrefix(head.saveId) });
+      // A `former` head still needs its other keys.
+      if (head.former === undefined) yield log({ ...emptyEntry(head.id), keepOnly: savePrefix(head.saveId) });
       return [undefined, true];
     });
   }
@@ -291,7 +291,7 @@ export class Proposer {
       const { changes } = outboxOf(pipeline);
       const { state } = pipeline;
       // A build may run on the first member of a deploy, whose defaults must not outlast a rollback.
-      const isCurrent = state.head.legacy === undefined && state.head.version >= version;
+      const isCurrent = state.head.former === undefined && state.head.version >= version;
       const keepsState = ofBuild !== undefined && isCurrent && !code.needsStoring(version, state);
       if (state.head.id !== 0 && !keepsState)
         changes.accept(code.migration(state, Math.max(version, state.head.version)), changes.timeMs);

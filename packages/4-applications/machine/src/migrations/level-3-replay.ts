@@ -8,7 +8,7 @@ import { storedKeyOf } from '../instance/instance-address.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
 import { IN_ANY_CONTEXT } from '../replica/job-queues.js';
 import {
-  type LegacyInstances,
+  type FormerInstances,
   type MachineHandler,
   type MemberNode,
   TICK_MS,
@@ -54,11 +54,11 @@ export class Level3Replay {
     this.#upgrade.tick(member.node, (group, store, address) => proposer.save(group, store, address));
   }
 
-  legacyInstances(node: ClusterNode): LegacyInstances {
+  formerInstances(node: ClusterNode): FormerInstances {
     return {
       stateOf: (store, key) => shapedCopyOf(this.#legacyCalls().stateOf(store, key)),
-      surveyed: (group, key, { legacy }) => {
-        if (legacy !== undefined && decodeLegacyHead(legacy).calls > 0) this.#upgrade.noteStoredCalls(group, key);
+      surveyed: (group, key, { former }) => {
+        if (former !== undefined && decodeLegacyHead(former).calls > 0) this.#upgrade.noteStoredCalls(group, key);
       },
       checkMayLog: (group) => this.#upgrade.checkSnapshot(node, group),
     };

@@ -32,10 +32,10 @@ export class StoredInstance {
     this.#store = store;
     this.#key = storedKeyOf(headKey);
     this.#headVersion = store.latest(this.#key);
-    const { id, legacy } = headForEntry(store, this.#key);
+    const { id, former } = headForEntry(store, this.#key);
     // A leader that had not yet heard of level 4 has logged a call for an instance of that level.
-    if (legacy === undefined && id !== 0) throw staleRun();
-    this.head = legacy === undefined ? NO_HEAD : decodeLegacyHead(legacy);
+    if (former === undefined && id !== 0) throw staleRun();
+    this.head = former === undefined ? NO_HEAD : decodeLegacyHead(former);
   }
 
   /**

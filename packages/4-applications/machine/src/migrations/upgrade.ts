@@ -109,8 +109,8 @@ export class Upgrade {
 
 function hasCalls(store: KvStore, key: string): boolean {
   try {
-    const { legacy } = headIn(store, key);
-    return legacy !== undefined && decodeLegacyHead(legacy).calls > 0;
+    const { former } = headIn(store, key);
+    return former !== undefined && decodeLegacyHead(former).calls > 0;
   } catch {
     // A client has overwritten the head.
     return false;

@@ -35,7 +35,7 @@ export function isOrphan(item: StoredOutboxItem, head: Head, read: ReadKey): boo
   return head.id === 0 || (hasMark(item) && read(AWAITED_PREFIX + item.id) === undefined);
 }
 
-/** Release 0.7 marked an instance only for an effect whose end a command hears of. */
+/** An effect whose end a command hears of always has a mark. Any other says whether it has one. */
 function hasMark({ isMarked, done, failed }: StoredOutboxItem): boolean {
   return isMarked === true || (done ?? failed) !== undefined;
 }

@@ -98,7 +98,7 @@ export class EffectRunner {
   async #statusOfRunner({ address, queue }: Turn, { runner }: StoredOutboxItem): Promise<RunnerStatus> {
     const { peers, attempts } = this.#parts;
     if (runner === NO_RUNNER || runner === attempts.runner) return 'idle';
-    // Release 0.5 names no runner, and aborts its attempts when it stops leading.
+    // A runner that the item does not name has aborted its attempts when it stopped leading.
     if (runner === undefined) return 'gone';
     // Each effect of a backlog would otherwise wait for a timeout of its own.
     if (this.#guard.isGone(runner) && !peers.isAlive(memberOfRunner(runner))) return 'gone';
@@ -112,7 +112,7 @@ export class EffectRunner {
     const { code, machines, members, leadership } = this.#parts;
     const { machine } = address;
     if (!machines.has(machine)) return code.find(machine, item, 0);
-    // Release 0.5 stored no version. The best guess is that of the instance's last command.
+    // If the version is unknown, the best guess is that of the instance's last command.
     const version = item.version ?? (headIn(store, address.stored).version || members.choice(machine).version);
     const effect = code.find(machine, item, version);
     if (typeof effect === 'string' && !members.isFit(machine))

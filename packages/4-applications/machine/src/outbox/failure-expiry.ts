@@ -85,7 +85,7 @@ function isDue({ failedAtMs, dueAtMs }: StoredOutboxItem, nowMs: number): boolea
   return dueAtMs !== undefined || failedAtMs === undefined || failedAtMs + KEPT_MS <= nowMs;
 }
 
-/** Returns whether it has deleted the item. One of release 0.7 has no time, and first gets the present one. */
+/** Returns whether it has deleted the item. An item without a time first gets the present time. */
 function expire(outbox: ProposedOutbox, suffix: string, nowMs: number): boolean {
   const item = outbox.itemAt(suffix);
   if (item === undefined || !isDue(item, nowMs) || !outbox.isOrphan(item)) return false;

@@ -39,7 +39,7 @@ export const KEY_BYTES = 100;
  */
 const TRACE_STATE_UNTIL_BYTES = 64 * 1_024;
 
-/** Begins the suffixes of effects. `itemName` follows, or the position that release 0.5 gave. */
+/** Begins the suffixes of effects. `itemName` follows, or in stored data a position. */
 export const EFFECT_PREFIX: string = `${OUTBOX_PREFIX}effect/`;
 
 const upTo = (max: number): Rule => ({
@@ -189,7 +189,7 @@ export function isItemId(text: string): boolean {
   return /^[\da-f]{32}$/.test(text);
 }
 
-/** Ends the suffix of an effect or of a failed item. It sorts by time, after the positions of release 0.5. */
+/** Ends the suffix of an effect or of a failed item. It sorts by time, after any position. */
 export function itemName(timeMs: number, id: string, number: number = 0): string {
   return `t${Math.floor(timeMs).toString(36).padStart(9, '0')}${number.toString(36).padStart(3, '0')}-${id}`;
 }

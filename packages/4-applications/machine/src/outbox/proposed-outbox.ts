@@ -113,7 +113,7 @@ export class ProposedOutbox {
     return this.#isAwaited(id) ? [suffix, AWAITED_PREFIX + id] : [suffix];
   }
 
-  /** Messages, and the effects of release 0.5, have their id only in their value. */
+  /** An item whose suffix ends with a position, such as a message, has its id only in its value. */
   #idAt(suffix: string): string | undefined {
     if (suffix.startsWith(KEPT_TIMER_PREFIX)) return suffix.slice(KEPT_TIMER_PREFIX.length);
     const last = suffix.slice(suffix.lastIndexOf('-') + 1);

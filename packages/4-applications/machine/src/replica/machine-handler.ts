@@ -35,7 +35,7 @@ import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js
 import { TimerKeeper } from '../timers/timer-keeper.js';
 import { TimerResumer } from '../timers/timer-resumer.js';
 import { CheckedClock } from './checked-clock.js';
-import { CommittedStates, type LegacyStateOf } from './committed-states.js';
+import { CommittedStates, type FormerStateOf } from './committed-states.js';
 import { FollowedQueries } from './followed-queries.js';
 import { IN_ANY_CONTEXT, type InOwnContext, JobQueues } from './job-queues.js';
 import { KeyWalks } from './key-walks.js';
@@ -73,9 +73,9 @@ export interface MemberNode {
   readonly tenants: () => TenantRoute | undefined;
 }
 
-/** How the instances that are still stored as at cluster level 3 take part. */
-export interface LegacyInstances {
-  readonly stateOf: LegacyStateOf;
+/** What the readers of former formats do for the handler. */
+export interface FormerInstances {
+  readonly stateOf: FormerStateOf;
   /** A store that is new to this node has an instance with this head. */
   surveyed(group: number, key: string, head: Head): void;
   /** @throws {FlotillaError} NotReady while the group may not log changes */
@@ -92,7 +92,7 @@ export class MachineHandler {
   readonly followed: FollowedQueries;
   readonly outbox: Outbox;
   readonly #member: MemberNode;
-  readonly #legacy: LegacyInstances;
+  readonly #former: FormerInstances;
   readonly #runsTimers: boolean;
   readonly #jobs: JobQueues;
   readonly #walks: KeyWalks;
@@ -105,7 +105,7 @@ export class MachineHandler {
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
   readonly #surveyed = new WeakSet<KvStore>();
 
-  constructor(member: MemberNode, legacy: LegacyInstances, options: TimerOptions) {
+  constructor(member: MemberNode, former: FormerInstances, options: TimerOptions) {
     const { node, peers, runtime, machines } = (this.#member = member);
     const { printsFailures = true, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const { onTimerFailed = printsFailures ? printTimerFailure : () => undefined } = options;
@@ -123,7 +123,7 @@ export class MachineHandler {
       leadership,
       inOwnContext,
       machines: (this.machines = new MachineTable(machines, members, leadership, member.tenants)),
-      committed: new CommittedStates(legacy.stateOf),
+      committed: new CommittedStates(former.stateOf),
       jobs,
       walks: (this.#walks = new KeyWalks(jobs)),
       clock: new CheckedClock(node, runtime),
@@ -133,7 +133,7 @@ export class MachineHandler {
       indexFailures: new IndexFailurePrinter(),
     };
     const parts = { ...shared, indexVersions: new IndexVersions(shared) };
-    this.#legacy = legacy;
+    this.#former = former;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
     const proposing: ProposerParts = {
@@ -257,7 +257,7 @@ export class MachineHandler {
   }
 
   #proposerFor(group: number): Proposer {
-    this.#legacy.checkMayLog(group);
+    this.#former.checkMayLog(group);
     return this.proposer;
   }
 
@@ -268,7 +268,7 @@ export class MachineHandler {
     this.#surveyed.add(store);
     const visit = headsOnly((head, key) => {
       if (head.version > 1) this.members.noteStored(addressOfStored(key).machine, head.version);
-      this.#legacy.surveyed(group, key, head);
+      this.#former.surveyed(group, key, head);
     });
     this.#walks.add(store, { visit, failed: () => this.#surveyed.delete(store) });
   }

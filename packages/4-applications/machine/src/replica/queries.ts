@@ -149,7 +149,7 @@ export class Queries {
     if (
       question === 'state' &&
       head.id !== 0 &&
-      head.legacy === undefined &&
+      head.former === undefined &&
       members.runnersOf(address.machine).length === 0
     ) {
       return returned({ version: ANY_VERSION } satisfies StateAnswer);
@@ -225,7 +225,10 @@ function kindOfName(code: MachineCode, choice: CodeChoice, { machine }: Instance
   throw invalidArgument('name', `the machine ${shown(machine)} has no command or query ${shown(name)}`);
 }
 
-/** Whether an instance exists, and has an entry of the search if one is named. Release 0.7 names the very entry. */
+/**
+ * Whether an instance exists, and has an entry of the search if one is named. A call may also name the very entry.
+ * The gate of a token admits it for that entry, and relies on this check.
+ */
 export function isStillFound(store: KvStore, address: InstanceAddress, { within, seen: entry }: Batch): boolean {
   const { key, stored, machine } = address;
   const storedKey = (bytes: Uint8Array): string => keyspacePrefix(0) + toOneByteString(bytes);
@@ -239,7 +242,7 @@ export function isStillFound(store: KvStore, address: InstanceAddress, { within,
 /** Whether the client asks about the present head, and cannot decode its state or has found that it lacks a field. */
 function needsConversion(head: Head, version: number, call: Call): boolean {
   const [id, lacksField] = argumentsOf(call, undefined);
-  return id === head.id && (head.version < version || head.legacy !== undefined || lacksField === true);
+  return id === head.id && (head.version < version || head.former !== undefined || lacksField === true);
 }
 
 /** Undefined if no answer can hold it. The client then gets it from the store, once it is migrated there. */

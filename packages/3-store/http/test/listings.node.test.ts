@@ -54,9 +54,9 @@ test('instances are listed once each, however many keys they have', () =>
     ]);
     expect(await pagesOf(a, 'GET /instances?machine=hall&prefix=a&limit=1', 'instances')).toEqual([[first], [ab]]);
     expect(await a.json('GET /instances/count?machine=hall&prefix=a')).toEqual({ count: 2 });
-    // Release 0.7 gave the cursors of all machines for one machine too.
+    // A cursor of all machines is not one of a single machine.
     const { cursor } = await a.json('GET /instances?limit=1');
-    expect(await a.json(`GET /instances?machine=hall&cursor=${cursor}`)).toEqual({ instances: [first, b] });
+    expect(await a.verdict(`GET /instances?machine=hall&cursor=${cursor}`)).toBe('400 CursorInvalid');
     expect(await a.verdict('GET /instances?prefix=a')).toBe('422 InvalidArgument');
     expect(await a.verdict('GET /instance?machine=hall&key=none')).toBe('404 NotFound');
   }));

@@ -50,7 +50,7 @@ test('a cursor outlives the history, and says so only if an instance may have sl
     expect(await allOf(rest)).toEqual(['a', 'c', 'd']);
   }));
 
-test('a list is in the order of its keys, and goes on in the old order after a cursor of release 0.7', () =>
+test('a list is in the order of its keys, and refuses a cursor that has a key as it is stored', () =>
   withCluster(
     order,
     async ({ cluster }) => {
@@ -60,13 +60,8 @@ test('a list is in the order of its keys, and goes on in the old order after a c
       await orders.of().set({ cents: 1 });
       const first = await orders.list({ limit: 3 }).page();
       expect([...first.items, ...(await allOf(orders.list({ cursor: first.cursor })))]).toEqual(keys);
-      const old = await orders.list({ limit: 2, cursor: `a${toBase64Url(utf8Encode('_machine/{annabel}'))}` }).page();
-      expect([...old.items, ...(await allOf(orders.list({ cursor: old.cursor })))]).toEqual([
-        'anna',
-        'ann',
-        'an',
-        'bob',
-      ]);
+      const cursor = `a${toBase64Url(utf8Encode('_machine/{annabel}'))}`;
+      expect(() => orders.list({ cursor })).toThrow('not a cursor of this listing');
     },
     GROUPS,
   ));

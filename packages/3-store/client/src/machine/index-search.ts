@@ -123,7 +123,7 @@ export class IndexSearch implements KeySource {
   }
 
   cursorAfter(position: Uint8Array): ListingCursor {
-    return { position, isListed: true, moment: this.#moment };
+    return { position, moment: this.#moment };
   }
 
   proofOf(): Proof {

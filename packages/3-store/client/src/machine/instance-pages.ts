@@ -41,8 +41,8 @@ export interface ListingOrder extends Omit<KeyScan, 'bufferedPairsMax'> {
   readonly details: Call | undefined;
 }
 
-/** @param rangeOf The keys in which a cursor must lie. @throws {FlotillaError} InvalidArgument, CursorInvalid */
-export function orderOf(given: ListingOptions, rangeOf: (isListed: boolean) => ListedRange['within']): ListingOrder {
+/** @param range The keys in which a cursor must lie. @throws {FlotillaError} InvalidArgument, CursorInvalid */
+export function orderOf(given: ListingOptions, range: ListedRange['within']): ListingOrder {
   const { consistency, timeoutMs, signal, cursor, limit, sortOrder = 'ascend' } = given;
   return {
     options: {
@@ -52,7 +52,7 @@ export function orderOf(given: ListingOptions, rangeOf: (isListed: boolean) => L
     },
     limit,
     sortOrder,
-    cursor: cursor === undefined ? undefined : decodeListingCursor(cursor, sortOrder, rangeOf),
+    cursor: cursor === undefined ? undefined : decodeListingCursor(cursor, sortOrder, range),
     details: detailsCall(given),
   };
 }

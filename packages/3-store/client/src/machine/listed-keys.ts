@@ -15,24 +15,21 @@ import type { InstanceOptions } from './instances-api.js';
 import type { Found, KeyScan, KeySource, Proof } from './key-source.js';
 import type { ListingCursor } from './listing-cursor.js';
 
-/** An instance may have many keys, so a reader of all buffers more than a short page needs. */
-const STORED_KEYS_BUFFERED = 512;
+/** The listed forms of the keys that begin with a prefix of `instancesPrefix`. */
+export function listedRange(prefix: string): Listing['within'] {
+  return rangeOf(listedFormOf(prefix));
+}
 
-/** The keys that begin with a prefix of `instancesPrefix`: as they are stored, or in their listed form. */
-export function instancesRange(prefix: string, isListed: boolean): Listing['within'] {
-  const key = utf8Encode(isListed ? listedFormOf(prefix) : prefix);
+function rangeOf(prefix: string): Listing['within'] {
+  const key = utf8Encode(prefix);
   return { key, end: prefixEnd(key) };
 }
 
-/**
- * The instances of a machine in the order of their keys. After a cursor that release 0.7 has given, it reads
- * all their stored keys, in the order of those.
- */
+/** The instances of a machine in the order of their keys. */
 export class ListedKeys implements KeySource {
   readonly #parts: CallerParts;
   readonly #prefix: string;
   readonly #options: InstanceOptions;
-  #isListed = true;
 
   /** @param prefix See `instancesPrefix` */
   constructor(parts: CallerParts, prefix: string, options: InstanceOptions) {
@@ -44,28 +41,16 @@ export class ListedKeys implements KeySource {
   async *found({ cursor, sortOrder, bufferedPairsMax }: KeyScan): AsyncGenerator<Found, void, undefined> {
     const after = cursor?.position;
     const options = { ...readOptionsOf(this.#options), sortOrder, bufferedPairsMax };
-    if (cursor?.isListed !== false) {
-      for await (const key of listedKeys(this.#parts.reads, { ...this.#read, after, options }))
-        yield* instanceAt(key, fromOneByteString(headOfListedForm(toOneByteString(key))));
-      return;
-    }
-    this.#isListed = false;
-    const stored = {
-      range: instancesRange(this.#prefix, false),
-      // No key of another instance begins with that of a head.
-      after: after && sortOrder === 'ascend' ? Uint8Array.of(...after, 0xff) : after,
-      options: { ...options, bufferedPairsMax: Math.max(STORED_KEYS_BUFFERED, bufferedPairsMax) },
-    };
-    for await (const key of listedKeys(this.#parts.reads, stored)) yield* instanceAt(key, key);
+    for await (const key of listedKeys(this.#parts.reads, { ...this.#read, after, options }))
+      yield* instanceAt(key, fromOneByteString(headOfListedForm(toOneByteString(key))));
   }
 
   get #read(): Pick<ListingRead, 'range' | 'listing'> {
-    const within = instancesRange(this.#prefix, false);
-    return { range: instancesRange(this.#prefix, true), listing: { of: 'instances', within } };
+    return { range: listedRange(this.#prefix), listing: { of: 'instances', within: rangeOf(this.#prefix) } };
   }
 
   cursorAfter(position: Uint8Array): ListingCursor {
-    return { position, isListed: this.#isListed };
+    return { position };
   }
 
   proofOf(): Proof {

@@ -9,7 +9,7 @@ import type { FollowedOrder } from './search-round.js';
 import { IndexSearch } from './index-search.js';
 import { InstancePages, type ListingOptions, type ListingParts, orderOf, pageLimitOf } from './instance-pages.js';
 import type { InstanceOptions } from './instances-api.js';
-import { instancesRange, ListedKeys } from './listed-keys.js';
+import { ListedKeys, listedRange } from './listed-keys.js';
 import type { Listing, Page, Search } from './listing-api.js';
 
 export const FOLLOW_RULES: Rules = { signal: SIGNAL, onConnection: FUNCTION };
@@ -24,7 +24,7 @@ export function listOf(
   given: ListingOptions & { readonly prefix?: string },
 ): Listing<unknown> {
   const prefix = instancesPrefix(machine, given.prefix);
-  const order = orderOf(given, (isListed) => instancesRange(prefix, isListed));
+  const order = orderOf(given, listedRange(prefix));
   return new InstancePages({ connect, sourceOf: ({ parts }) => new ListedKeys(parts, prefix, order.options) }, order);
 }
 
@@ -36,7 +36,7 @@ export function searchOf(
   given: ListingOptions & IndexBounds,
 ): Search<unknown> {
   const range = entriesRange(machine, index, given);
-  return new SearchPages(connect, { ...orderOf(given, () => range), machine, index, range });
+  return new SearchPages(connect, { ...orderOf(given, range), machine, index, range });
 }
 
 class SearchPages extends InstancePages<Parts> implements Search<unknown> {

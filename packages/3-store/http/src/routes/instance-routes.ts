@@ -7,7 +7,6 @@ import {
   headKeyOf,
   INDEX_ROOT,
   instanceOfHead,
-  instancesPrefix,
   prefixRange,
   rangeOperation,
   RESERVED_PREFIX,
@@ -20,9 +19,6 @@ import { described, integer, NOT_EMPTY, optional } from './fields.js';
 import { MACHINE } from './machine-routes.js';
 import { NEXT_PAGE, pageOfNames } from './name-pages.js';
 import { SEARCH, SEARCH_ROUTES, searchPage } from './search-routes.js';
-
-/** Begins the cursors of `pageOfNames`, which release 0.7 also gave for the instances of one machine. */
-const NAME_CURSOR = 'X';
 
 const instances = route({
   id: 'listInstances',
@@ -43,14 +39,11 @@ const instances = route({
     mayHaveGaps: optional(v.boolean(), 'An instance may have moved past the cursor unseen. To see all, begin again.'),
   }),
   async run({ db, input, request, visitor }) {
-    const { machine, prefix = '', limit: _limit, cursor: start, ...search } = input;
-    const isOfOneMachine = machine !== undefined && start?.startsWith(NAME_CURSOR) !== true;
-    if (isOfOneMachine || Object.keys(search).length > 0)
-      return jsonReply(await searchPage(visitor.client, input, request.signal));
-    if (machine === undefined && prefix !== '') throw unprocessable('a prefix needs the name of a machine');
-    const stored = utf8Encode(machine === undefined ? RESERVED_PREFIX.machine : instancesPrefix(machine, prefix));
-    const end = machine === undefined ? utf8Encode(INDEX_ROOT) : undefined;
-    const { names, cursor } = await pageOfNames(db, stored, input, instanceOfHead, end);
+    const { prefix = '', limit: _limit, cursor: _cursor, ...search } = input;
+    if (Object.keys(search).length > 0) return jsonReply(await searchPage(visitor.client, input, request.signal));
+    if (prefix !== '') throw unprocessable('a prefix needs the name of a machine');
+    const [first, end] = [utf8Encode(RESERVED_PREFIX.machine), utf8Encode(INDEX_ROOT)];
+    const { names, cursor } = await pageOfNames(db, first, input, instanceOfHead, end);
     return jsonReply({ instances: names, cursor });
   },
 });

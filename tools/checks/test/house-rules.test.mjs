@@ -62,6 +62,20 @@ test.each([
   expect(placesOf(pattern, everything)).toEqual([]);
 });
 
+/** They refuse or convert the single database, and tell whose data that is. */
+const NAME_AN_UPGRADE_STEP = [
+  'apps/server/src/commands/convert.ts',
+  'packages/4-applications/sqlite/src/replicate-sqlite.ts',
+];
+
+test('only the folders migrations/ name a release or a cluster level before 11', () => {
+  const ofToday = sources
+    .filter((path) => /^(packages\/[^/]+|apps)\/[^/]+\/src\//.test(path))
+    .filter((path) => !/\.test\.tsx?$|\/src\/migrations\//.test(path) && !NAME_AN_UPGRADE_STEP.includes(path));
+  const release = /\b(releases?( before)?|flotilla|since) 0\.([1-9]|10)\b|\blevel ([1-9]|10)\b|\bof 0\.\d+ to 0\.11\b/i;
+  expect(placesOf(release, linesOf(ofToday))).toEqual([]);
+});
+
 const isFastTest = (path) =>
   /^(packages|apps|tools)\/(.*\/)?(src|test|vitest)\/.*\.test\.ts$/.test(path) && !/\.(slow|deno|browser)\./.test(path);
 

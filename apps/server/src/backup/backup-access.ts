@@ -11,7 +11,3 @@ export function accessJson(access: AccessState | undefined): object | null {
 export function accessText({ keys, subjects, certificates }: AccessState): string {
   return `token keys: ${keys.size}, revoked subjects: ${subjects.size}, revoked certificates: ${certificates.size}`;
 }
-
-export const WITHOUT_ACCESS: string =
-  'a backup of a release before 0.4 holds no token keys and no revocations. ' +
-  'After a restore, revoke certificates again, and create a new token key: the old one would revive revoked tokens';

@@ -1,9 +1,9 @@
 import type { Exactness } from '@flotilla/protocol/internal';
+import { FORMER_INEXACTNESS } from '../migrations/former-data.js';
 
 const REASONS = {
   stale: 'it was made with --consistency stale',
-  'older-servers': 'some servers ran a release before 0.6, or had a maximum cluster level below 6',
-  'older-program': 'a release before 0.6 made it',
+  ...FORMER_INEXACTNESS,
   'no-moment': 'the servers could not find or keep a common moment, as when links between them are down',
 } as const;
 

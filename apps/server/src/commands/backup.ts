@@ -7,7 +7,7 @@ import { BackupInput, type WaitingCounts, WaitingWork } from '@flotilla/node/int
 import { systemRuntime } from '@flotilla/runtime/system';
 import { writeTenants } from '@flotilla/tenants/internal';
 import { Command, Option } from 'commander';
-import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
+import { accessJson, accessText } from '../backup/backup-access.js';
 import { exactnessText } from '../backup/backup-exactness.js';
 import { openBackupOutput } from '../backup/backup-output.js';
 import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
@@ -16,6 +16,7 @@ import { contentText, warningsOf } from '../backup/backup-text.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { WITHOUT_ACCESS } from '../migrations/former-data.js';
 import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';

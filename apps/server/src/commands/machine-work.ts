@@ -7,6 +7,7 @@ import { type Command, Option } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
+import { FORMER_FAILED_TIMERS } from '../migrations/former-data.js';
 import { json, line, stdoutDrained, warn } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
@@ -35,7 +36,7 @@ export function workCommands(): Command[] {
     ).option(
       '--force',
       'run work without the arguments for which the code has no parameter; ' +
-        'also retry the timers that have failed below cluster level 10',
+        `also retry the ${FORMER_FAILED_TIMERS.name}`,
     ),
     orderCommand('drop', 'dropped', 'delete timers, or end effects or messages and run their failed commands'),
   ];
@@ -112,10 +113,8 @@ function toRetry(items: readonly Selected[]): readonly Selected[] {
     );
   }
   if (safe.length < withCode.length) {
-    warn(
-      `timers that have failed below cluster level 10 are not retried: ${withCode.length - safe.length}. ` +
-        'Add --force, unless a member of release 0.9 has run since, and your program has set them again',
-    );
+    const { name, advice } = FORMER_FAILED_TIMERS;
+    warn(`${name} are not retried: ${withCode.length - safe.length}. ${advice}`);
   }
   return safe;
 }

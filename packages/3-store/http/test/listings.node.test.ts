@@ -56,7 +56,7 @@ test('instances are listed once each, however many keys they have', () =>
     expect(await a.json('GET /instances/count?machine=hall&prefix=a')).toEqual({ count: 2 });
     // A cursor of all machines is not one of a single machine.
     const { cursor } = await a.json('GET /instances?limit=1');
-    expect(await a.verdict(`GET /instances?machine=hall&cursor=${cursor}`)).toBe('400 CursorInvalid');
+    expect(await a.verdict(`GET /instances?machine=hall&cursor=${cursor}`)).toBe('422 CursorInvalid');
     expect(await a.verdict('GET /instances?prefix=a')).toBe('422 InvalidArgument');
     expect(await a.verdict('GET /instance?machine=hall&key=none')).toBe('404 NotFound');
   }));

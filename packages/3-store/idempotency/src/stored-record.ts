@@ -6,7 +6,7 @@ import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol/i
 export const REMEMBERED_MS = 600_000;
 
 /**
- * What the cluster stores about one `Idempotency-Key` of one subject, as JSON. Earlier releases write fewer fields, so
+ * What the cluster stores about one `Idempotency-Key` of one subject, as JSON. A stored record may lack a field, so
  * a new one must be optional.
  */
 export interface KeyRecord {
@@ -16,7 +16,7 @@ export interface KeyRecord {
   readonly call?: string;
   /** The session that applies the request, if that is one command. */
   readonly session?: string;
-  /** The stamp of that session. Records from before release 0.6 have none. */
+  /** The stamp of that session. Undefined if the session has none. */
   readonly stamp?: number;
   /** How many of the session's first numbers were refused for a reason that may pass, and changed nothing. */
   readonly refused?: number;

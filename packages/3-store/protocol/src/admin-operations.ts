@@ -87,7 +87,7 @@ export class AdminOperations {
     result: [{ group: 'number', revision: 'number', keys: 'number', bytes: 'number' }],
   };
 
-  /** Requests by vShard on the asked node, with sizes for `groups`. Since 0.3.0. */
+  /** Requests by vShard on the asked node, with sizes for `groups`. */
   readonly vshards: Operation<{ groups: Ids }, readonly VshardReport[]> = {
     action: 'asking for vShards',
     role: 'read-only',
@@ -96,7 +96,7 @@ export class AdminOperations {
     result: [{ vshard: 'number', requests: 'number', keys: 'number', bytes: 'number' }],
   };
 
-  /** The busiest and the largest tenants of the asked node, in any order. Since 0.10.0. */
+  /** The busiest and the largest tenants of the asked node, in any order. */
   readonly topTenants: Operation<TopTenantsQuestion, readonly TopTenantReport[]> = {
     action: 'measuring tenants',
     role: 'read-only',
@@ -170,7 +170,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Keeps a server from leading. Since 0.7.0, like the next. */
+  /** Keeps a server from leading. */
   readonly membersCordon: Operation<{ node: number }, void> = {
     action: 'cordoning a member',
     role: 'admin',
@@ -206,7 +206,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Token keys and revoked subjects, as the asked node knows them. Since 0.3.0, like the next five. */
+  /** Token keys and revoked subjects, as the asked node knows them. */
   readonly tokensList: Operation<object, TokensReport> = {
     action: 'listing token keys',
     role: 'admin',
@@ -260,7 +260,7 @@ export class AdminOperations {
 
   /**
    * All token keys and revocations for a backup, in group 0's encoding and hexadecimal. Of the answers of two nodes,
-   * the one with the higher version is newer. Since 0.4.0.
+   * the one with the higher version is newer.
    */
   readonly accessExport: Operation<object, { version: number; state: string }> = {
     action: 'reading token keys and revocations',
@@ -269,7 +269,7 @@ export class AdminOperations {
     result: { version: 'number', state: 'text' },
   };
 
-  /** Makes one attempt to find a moment of all groups, which the servers then keep. Since 0.6.0, like the next two. */
+  /** Makes one attempt to find a moment of all groups, which the servers then keep. */
   readonly backupBegin: Operation<object, Moment> = {
     action: 'beginning a backup',
     role: 'read-only',
@@ -293,7 +293,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Has the writer of automatic backups take a point. Answered when that is stored. Since 0.11.0, like the next. */
+  /** Has the writer of automatic backups take a point. Answered when that is stored. */
   readonly backupNow: Operation<object, PointAnswer> = {
     action: 'taking a point of the backups',
     role: 'read-only',
@@ -311,7 +311,7 @@ export class AdminOperations {
     isSlow: true,
   };
 
-  /** Records that the automatic backups have ended on purpose. Since 0.11.0. */
+  /** Records that the automatic backups have ended on purpose. */
   readonly backupOff: Operation<object, void> = {
     action: 'turning backups off',
     role: 'admin',
@@ -346,7 +346,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Keeps the rebalancer from starting moves and splits. Since 0.8.0, like the next. */
+  /** Keeps the rebalancer from starting moves and splits. */
   readonly pauseMoves: Operation<object, void> = {
     action: 'pausing moves',
     role: 'admin',
@@ -361,7 +361,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Removes deleted data from all disks. Since 0.8.0. */
+  /** Removes deleted data from all disks. */
   readonly erase: Operation<object, ErasureReport> = {
     action: 'erasing deleted data',
     role: 'admin',
@@ -383,7 +383,7 @@ export class AdminOperations {
     isSlow: true,
   };
 
-  /** Gives a named keyspace a group of its own, unless it has one. Answered when that serves. Since 0.7.0. */
+  /** Gives a named keyspace a group of its own, unless it has one. Answered when that serves. */
   readonly isolateKeyspace: Operation<{ keyspace: number }, { readonly group: number }> = {
     action: 'giving a keyspace its own group',
     role: 'admin',

@@ -27,12 +27,10 @@ import { QUALIFIED_KEY } from './qualified-keys.js';
  * docs/internals/disk-format.md.
  */
 
-/** Version 1, which release 0.2 wrote, has no keys that expire. This one cannot say where keyspaces have moved. */
+/** This version cannot say where keyspaces have moved. */
 export const EXPIRY_BACKUP_VERSION = 2;
 /** This version cannot hold tenants. */
 export const KEYSPACES_BACKUP_VERSION = 3;
-/** The version that release 0.8 wrote for a cluster with tenants. */
-export const TENANTS_BACKUP_VERSION = 4;
 /**
  * The highest version that this build reads. Its tenants may be of named databases, and their pages lack their runs of
  * zeros.
@@ -70,7 +68,7 @@ export interface BackupHead {
   readonly keyspaces?: readonly KeyspaceMove[] | undefined;
   /** Whether its groups have a file for each tenant. The version of the file says so. */
   readonly hasTenants?: boolean;
-  /** Whether it is also from cluster level 9 or later, and so may have named databases beside keys. */
+  /** Whether it may also have named databases beside keys. The version says that too. */
   readonly hasDatabases?: boolean;
 }
 
@@ -114,13 +112,13 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = /* @__PUR
 });
 
 /**
- * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
- * servers before release 0.6, or by a program before that release; the servers could not find or keep a moment;
- * or it has tenants and is from below cluster level 9, so that each is a moment of its own.
+ * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`; its
+ * servers or its program were too old to look for a moment; the servers could not find or keep a moment; or each of
+ * its tenants is a moment of its own.
  */
 export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment' | 'tenants';
 
-/** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty. */
+/** The content of a block of kind `GroupEnd`. An empty block means `older-program`. */
 export const GROUP_END: Codec<Exactness> = /* @__PURE__ */ oneOf('exactness', [
   'older-program',
   'exact',

@@ -34,7 +34,7 @@ export interface AttemptName {
 export interface Batch {
   /** The version of the machine in which the caller wants a query to run. Commands run in that of the members. */
   readonly version: number;
-  /** Set by members of release 0.4 that also have a later version. Leaders ignore it. */
+  /** The format has a byte for it. Leaders ignore it. */
   readonly isExact?: boolean;
   /**
    * What a caller without the code asks in place of a query. `kind`: whether the call's name is a command or a query.

@@ -128,7 +128,7 @@ function readFromOwner(reader: ByteReader, tag: number, version: number): Comman
 
 function readFromKind(reader: ByteReader, kind: number, version: number): Command {
   const keyspace = reader.varint();
-  // Replicas of earlier releases refuse such a command, so all must.
+  // A log may have such a command, and every replay must refuse it alike.
   if (isNamedKeyspace(keyspace) && version < LEVEL_3_COMMAND_VERSION) reader.fail(`unknown keyspace ${keyspace}`);
   const operation = readOperation(reader, kind, version);
   const splits = version >= LEASE_COMMAND_VERSION && reader.remaining > 0 ? reader.varint() : undefined;

@@ -258,7 +258,8 @@ export {
 export { encodeParts, END as VALUE_END, type IndexBounds } from './index-values.js';
 export { STATE_CALL } from './call-batch.js';
 export { encodeCallOnceRequest, IDEMPOTENCY_KEY_PATTERN, type KeyedCall } from './request-lane.js';
-export { PACKED_PAGES, TENANT_BLOCK, TENANTS_BACKUP_VERSION, type TenantBlock } from './backup-format.js';
+export { PACKED_PAGES, TENANT_BLOCK, type TenantBlock } from './backup-format.js';
+export { contentsOfBackup } from './migrations/backup-versions.js';
 export { type BackupTenants, TenantTally } from './backup-summary.js';
 export { partsOfQualifiedKey, QUALIFIED_KEY, qualifiedKey } from './qualified-keys.js';
 export {

@@ -52,7 +52,7 @@ export function parseKey(key: unknown, name: string): Readonly<Record<string, un
 /** Checks a key, and drops unknown fields. @throws {FlotillaError} InvalidArgument, also for a private key */
 export function readPublicTokenKey(key: unknown, name: string): PublicTokenKey {
   const { kid, alg: named, aud, kty, crv, x, y, d } = parseKey(key, name);
-  // Releases before 0.5 know only the older name.
+  // Both names mean one algorithm, and stored keys have the older one.
   const alg = named === 'Ed25519' ? 'EdDSA' : named;
   if (d !== undefined) throw invalidArgument(name, 'this is a private key. The cluster takes only the public one');
   const isEs256 = alg === 'ES256' && kty === 'EC' && crv === 'P-256' && isCoordinate(y);

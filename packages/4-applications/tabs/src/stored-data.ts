@@ -38,7 +38,7 @@ export class StoredData {
       if ((this.#id ??= id) !== id) onDeleted();
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFull')) throw error;
-      // There is no marker, and no room for one. What release 0.3.0 stored without a marker must still be readable.
+      // There is no marker, and no room for one. Data that was stored without a marker must still be readable.
       if (this.#id !== undefined) onDeleted();
     }
   }

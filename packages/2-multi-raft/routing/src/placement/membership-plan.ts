@@ -16,8 +16,8 @@ export interface MembershipStep {
 }
 
 /**
- * Input of `planRemoval` and `planReplacement`. Replicas of every release run them when they apply an entry of cluster
- * level 1, so their results must never change. They know neither memory nor failure domains: use `planDeparture`.
+ * Input of `planRemoval` and `planReplacement`. Replicas run them when they apply a stored entry that has no
+ * targets, so their results must never change. They know neither memory nor failure domains: use `planDeparture`.
  */
 export interface MembershipPlanInput {
   readonly topology: ClusterTopology;

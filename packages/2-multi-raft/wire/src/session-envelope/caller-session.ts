@@ -10,7 +10,7 @@ interface Random {
 /** Names a session that several callers use. */
 export interface SharedSessionName {
   readonly clientId: Uint8Array;
-  /** The answer to its registration, or 0 until then. Undefined below cluster level 6, which has no stamps. */
+  /** The answer to its registration, or 0 until then. Undefined for a session without a stamp. */
   readonly stamp?: number | undefined;
 }
 

@@ -8,6 +8,7 @@ import {
   BLOCK_BYTES_MAX,
   BLOCK_HEAD_BYTES,
   BlockKind,
+  contentsOfBackup,
   type Exactness,
   GROUP_END,
   GROUP_START,
@@ -18,7 +19,6 @@ import {
   type StoredPair,
   PACKED_PAGES,
   TENANT_BLOCK,
-  TENANTS_BACKUP_VERSION,
   type TenantBlock,
 } from '@flotilla/protocol/internal';
 
@@ -77,7 +77,8 @@ export async function* readBackup(
 }
 
 async function* parts(bytes: BackupBytes, version: number): BackupParts {
-  const hasTenants = version >= TENANTS_BACKUP_VERSION;
+  const contents = contentsOfBackup(version);
+  const { hasTenants = false } = contents;
   /** Groups that have not ended yet, the next one last; undefined before the head. */
   let due: number[] | undefined;
   /** The group that has begun, its last key, and the kind of its last block of a tenant. */
@@ -88,12 +89,7 @@ async function* parts(bytes: BackupBytes, version: number): BackupParts {
     if (kind === BlockKind.Cluster) {
       const head = decode(HEAD, content);
       [due, open, exactness] = [head.groups.toReversed(), undefined, 'exact'];
-      yield {
-        kind: 'head',
-        head: hasTenants
-          ? { ...head, hasTenants, ...(version > TENANTS_BACKUP_VERSION && { hasDatabases: true }) }
-          : head,
-      };
+      yield { kind: 'head', head: { ...head, ...contents } };
     } else if (kind === BlockKind.Group && due !== undefined) {
       const { group, revision } = decode(GROUP_START, content);
       if (group !== due.at(-1)) throw bytes.damaged(`unexpected group ${group}`);

@@ -46,7 +46,7 @@ export class ExpiryKeeper {
     const applied = (): void => {
       const { time, size } = machine.store.expiring;
       if (time !== undefined) time.appliedAt ??= this.#time.now();
-      // Keys from cluster level 3 have no time of their own yet. A tick of the leader logs one.
+      // Stored keys may have no time of their own yet. A tick of the leader logs one.
       else if (size > 0) this.#time.start();
     };
     applied();

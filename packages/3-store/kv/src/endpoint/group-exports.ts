@@ -230,6 +230,7 @@ function* pinnedVersions({ index, includes }: StoreContents, from: string): Gene
   for (const newest of index.newestFrom(from)) yield includes(newest) ? newest : absentVersion(newest.key);
 }
 
+/** A client of release 0.11 first asks for pairs without expiry. After this refusal it asks again. */
 function readerTooOld(): FlotillaError<'IncompatibleVersion'> {
   const message = 'the group has keys that expire, which this program would copy without their expiry';
   return incompatibleVersion('0.3', '0.2', message);

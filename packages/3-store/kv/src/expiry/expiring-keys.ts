@@ -12,7 +12,7 @@ const EXPIRY_BYTES = 16;
  * it. Keys that left in a split stay until they are purged or due.
  */
 export class ExpiringKeys {
-  /** The clock of the deadlines. Undefined: they are still in the group's time, as below cluster level 4. */
+  /** The clock of the deadlines. Undefined: they are still in the group's time, until a tick logs a clock. */
   time: KeyTime | undefined;
   readonly #table: VersionTable;
   readonly #rows: SortedRows;

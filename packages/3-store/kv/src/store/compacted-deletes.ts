@@ -3,8 +3,8 @@
 // a compaction drops all trace of a delete.
 //
 // So before it compacts, the leader notes where the deletes were. The note is a key that it puts and deletes at once,
-// so only the history has it. It says which revisions it covers. After a compaction without one, as by a client or by
-// release 0.8, it begins anew.
+// so only the history has it. It says which revisions it covers. After a compaction without one, as by a client, it
+// begins anew.
 import { type Codec, decode, encode, struct, varint, versioned } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command, WatchSpec } from '@flotilla/protocol/internal';

@@ -145,7 +145,7 @@ export function mayHaveMovedWithin(store: KvStore, range: CompositeRange, since:
   return false;
 }
 
-/** Whether an instance's list names an entry that is not stored, as after an import into release 0.7. */
+/** Whether an instance's list names an entry that is not stored, which an import may have left out. */
 export function lacksEntries(store: KvStore, head: string): boolean {
   const prefix = KEYSPACE + entriesPrefix(machineOf(head));
   const lines = linesOf(store.latest(head + ENTRIES_SUFFIX)?.value ?? EMPTY);

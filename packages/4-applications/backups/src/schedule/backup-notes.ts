@@ -5,7 +5,7 @@ const FORMERS_MAX = 100;
 
 /** A folder to which this cluster, or one that it was restored from, has written. Nobody here prunes it. */
 export interface FormerFolder {
-  /** The store. Release 0.10 did not record it. */
+  /** The store. Undefined if it is unknown. */
   readonly to: string | undefined;
   readonly folder: string;
 }
@@ -29,7 +29,7 @@ export interface BackupNotes {
   readonly to: string | undefined;
   /** The oldest first. */
   readonly formers: readonly FormerFolder[];
-  /** False if 0.10 has made backups of this cluster or of a predecessor, so that `formers` may lack folders. */
+  /** False if this cluster or a predecessor has made backups without notes, so that `formers` may lack folders. */
   readonly knowsAllFormers: boolean;
   /** Whether the last point was encrypted. Before the first one, that of the predecessor counts. */
   readonly wasEncrypted: boolean;

@@ -37,10 +37,10 @@ export interface BackupsReport {
   readonly failure: string | null;
   /** Why this member cannot read the last point; null if it can. */
   readonly unreadable: string | null;
-  /** Which listed points cannot be restored; null if the last check has found none. Absent in 0.10, like the next. */
-  readonly damage?: string | null;
+  /** Which listed points cannot be restored; null if the last check has found none. */
+  readonly damage: string | null;
   /** Why outdated series cannot be deleted; null if they can. */
-  readonly pruneFailure?: string | null;
+  readonly pruneFailure: string | null;
   /** Data that is deleted now leaves the backups within so many ms, if they keep succeeding. */
   readonly erasedWithinMs: number;
 }

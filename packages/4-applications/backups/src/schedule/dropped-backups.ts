@@ -8,7 +8,7 @@ import { KEYS, LOCK_NAME, ownKeyspace, readRecord, RECORD } from './backup-recor
 
 /** What a member without the option says about backups that the cluster had, and that nobody has turned off. */
 export interface DroppedBackups {
-  /** The folder or URL; null if only release 0.10 has written there. */
+  /** The folder or URL; null if no notes name it. */
   readonly to: string | null;
   /** The time of the last point, in ms since 1970. */
   readonly lastPointMs: number;

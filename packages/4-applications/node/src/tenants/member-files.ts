@@ -14,6 +14,7 @@ import type { Catalog } from '@flotilla/storage';
 import { nodeDisk, storageError, SyncThreads } from '@flotilla/storage-node/internal';
 import { type DatabaseOptions, type KeptTenants, keepTenants, type RunnerFactory } from '@flotilla/tenants/internal';
 import { BACKUP_TOOLS } from '../backups/backup-tools.js';
+import { TENANTS_FOLDER } from '../migrations/tenants-folder.js';
 import { foreignFolder, kindOfFolder, markFolder, markNewFolder } from '../server/folder-kind.js';
 import type { MemberDatabases } from './member-databases.js';
 
@@ -70,7 +71,8 @@ export class MemberFiles implements ProgramNeeds {
   /** A folder of stores gets its mark only when a group opens. It may turn out to be that of a single group. */
   async #claim(catalog: Catalog): Promise<'stores' | 'tenants' | 'databases'> {
     const found = await kindOfFolder(catalog);
-    if (found === 'bytes' || (found === 'tenants' && !this.databases.has(DEFAULT_MACHINE))) throw foreignFolder(found);
+    if (found === 'bytes' || (found === 'tenants' && !TENANTS_FOLDER.opensWith(this.databases)))
+      throw foreignFolder(found);
     if (found === 'databases') this.#marking = Promise.resolve();
     if (found !== undefined) return found;
     const kind = this.databases.size === 0 ? 'stores' : 'databases';

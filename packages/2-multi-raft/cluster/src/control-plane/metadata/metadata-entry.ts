@@ -146,8 +146,8 @@ export type MetadataEntry =
 const VERSION = 9;
 
 /**
- * A level is stored as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
- * that was downgraded just as the level rose does not stop at the entry.
+ * A level is stored as the report of a group that cannot exist. Every release reads such a report, so a replica that
+ * was downgraded just as the level rose does not stop at the entry.
  */
 const LEVEL_GROUP = 2 ** 52;
 

@@ -116,7 +116,7 @@ export function ofWritingNodes(answers: readonly NodeLoad[]): NodeLoad[] {
   return answers.filter(({ cannotWrite }) => cannotWrite !== true);
 }
 
-/** Then it may be only a link to the node that comes and goes. Nodes before level 8 accuse nobody. */
+/** Then it may be only a link to the node that comes and goes. */
 function isSteadyForMost(node: number, loads: readonly NodeLoad[]): boolean {
   const witnesses = loads.filter((load) => load.node !== node);
   return 2 * witnesses.filter(({ unsteady }) => unsteady?.includes(node) !== true).length > witnesses.length;

@@ -11,8 +11,7 @@ import type { NodeLoad } from './node-load.js';
 
 /**
  * The entry that sets the replication factor. It has the targets of the groups that shrink. The others must have a
- * place for their further voters, which the rebalancer adds within its limits. Below cluster level 7, it has their
- * targets too.
+ * place for their further voters, which the rebalancer adds within its limits.
  *
  * @throws {FlotillaError} InvalidArgument if there are too few servers; QuorumLost if a group could not follow;
  * UnsafeMembershipChange if the additional replicas have no place; QuotaExceeded if they do not fit

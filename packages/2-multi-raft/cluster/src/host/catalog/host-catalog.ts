@@ -55,11 +55,11 @@ export interface HostRecord {
   /** Set once the folder belongs to a member of a managed cluster. */
   readonly clusterId: string | undefined;
   readonly groups: readonly HeldGroup[];
-  /** Undefined for a ClusterNode, for a fresh folder, and for one of release 0.2.0 or earlier. */
+  /** Undefined for a ClusterNode, and for a folder that no member has claimed. */
   readonly standalone?: StandaloneMember | undefined;
-  /** Only for a RaftNode, since release 0.3.0. */
+  /** Only for a RaftNode. */
   readonly roster?: Roster | undefined;
-  /** Only for a MultiRaft, since release 0.11.0. */
+  /** Only for a MultiRaft. */
   readonly leftGroups?: readonly LeftGroup[] | undefined;
 }
 

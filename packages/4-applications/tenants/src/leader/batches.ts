@@ -11,7 +11,8 @@ import { type CallsOfCaller, notesOf, type ReadJob, type TenantAddress, type Wri
 import { changedMeanwhile, instanceOf, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import { isRefusal } from './refusals.js';
 import type { MigrationChoice } from './runner.js';
-import type { Ran, TenantOperations } from './tenant-operations.js';
+import type { Ran } from './ran.js';
+import type { TenantOperations } from './tenant-operations.js';
 import { type Commands, runBothPasses } from './two-passes.js';
 
 type Unended = () => readonly WriteJob[];

@@ -6,9 +6,6 @@ import type { Call } from '@flotilla/protocol/internal';
 import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
 import type { MigrationList } from '../deploys/release.js';
-import type { FileShape } from '../format/change-encoder.js';
-import { PAGE_BYTES } from '../format/page-sums.js';
-import type { Change } from '../format/tenant-entry.js';
 import { nameOfMachine, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
@@ -24,6 +21,7 @@ import type { ReadJob, TenantAddress, WriteJob } from './jobs.js';
 import { changedMeanwhile, isUnchanged, type PreparedTenant } from './prepared-tenant.js';
 import { QueryHistory } from './query-history.js';
 import { QueryWatch } from './query-watch.js';
+import { type LogParts, type Ran, ranOf } from './ran.js';
 import { isRefusal } from './refusals.js';
 import {
   type CallsOfRequest,
@@ -42,16 +40,6 @@ const LONG_RUN_MS = 200;
 /** So many versions are drawn at a time. */
 const [VERSIONS_AT_ONCE, VERSION_BYTES] = [256, 6];
 
-/** A run whose change is not logged yet. */
-export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs' | 'callerReaders' | 'recorded'> {
-  /** About how many bytes of the log its change takes. Absent if it has none. */
-  readonly changedBytes?: number;
-  /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
-  log(payload: Payload): Promise<boolean>;
-  /** Counts the first call as failed, although it has returned. */
-  countRefusal?(): void;
-}
-
 interface RunParts {
   readonly mending: Mending;
   readonly deploys: Deploys;
@@ -61,12 +49,7 @@ interface RunParts {
 
 type Calls = Pick<RunSpec, 'kind' | 'requests' | 'recursionMs' | 'notesCallerReaders' | 'facts'>;
 
-/** What is known of a tenant's next record before its file is compared. */
-interface Next extends Pick<TenantRecord, 'version' | 'migrations' | 'schema'> {
-  readonly keptPages: number;
-}
-
-/** Prepares a tenant, lets the runner work on it, and logs what that has changed. One call at a time for a tenant. */
+/** Prepares a tenant, lets the runner work on it, and returns what is to be logged. One call at a time for a tenant. */
 export class TenantOperations {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
@@ -78,6 +61,7 @@ export class TenantOperations {
   readonly #checks: FileChecks;
   readonly #limits: SizeLimits;
   readonly #meter: CallMeter;
+  readonly #logParts: LogParts;
   /** The last term in which each replica has applied all entries of the earlier ones. */
   readonly #appliedTerms = new WeakMap<TenantReplica, number>();
   #random = new ByteReader(new Uint8Array(0));
@@ -90,6 +74,7 @@ export class TenantOperations {
     this.space = space;
     this.#limits = new SizeLimits(this.space, tenantBytesMax);
     this.proposer = proposer;
+    this.#logParts = { proposer, space, limits: this.#limits, runtime: member.runtime };
     this.failedMigrations = new FailedMigrations(member, deploys);
   }
 
@@ -285,7 +270,7 @@ export class TenantOperations {
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? notedOf(tenant.wanted) : record;
-      return this.#ran(tenant, run, { version, migrations, schema, keptPages: record?.pages ?? 0 });
+      return ranOf(this.#logParts, tenant, run, { version, migrations, schema, keptPages: record?.pages ?? 0 });
     } catch (error) {
       if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(tenant, attempt, error, begunAt);
       throw error;
@@ -339,7 +324,7 @@ export class TenantOperations {
     const { schema, migrations: given } = notedOf(tenant.wanted);
     // The check of a deploy must notice a file with further migrations.
     const migrations = Math.max(given, run.historyLength ?? 0);
-    const ran = this.#ran(tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
+    const ran = ranOf(this.#logParts, tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
     const log = async (payload: Payload): Promise<boolean> => {
       const isApplied = await ran.log(payload);
       if (isApplied) reportTenantEvent(this.#member.node, 'tenant.replaced', tenant.key);
@@ -355,7 +340,7 @@ export class TenantOperations {
     const spec = { key, paths: replica.files.pathsOf(key), record };
     const run = await this.#checks.run(tenant, () => this.#member.runner.load(spec));
     const { migrations, schema } = record;
-    return this.#ran(tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
+    return ranOf(this.#logParts, tenant, run, { version: this.#newVersion(), migrations, schema, keptPages: 0 });
   }
 
   #migrationChoice({ wanted }: PreparedTenant): MigrationChoice {
@@ -363,45 +348,6 @@ export class TenantOperations {
     return {
       given: wanted.schema === own.schema ? undefined : { schema: wanted.schema, migrations: wanted.migrations },
       reverted,
-    };
-  }
-
-  #ran({ group, key, replica, record }: PreparedTenant, run: Run, { keptPages, ...next }: Next): Ran {
-    const [base, changedAtMs] = [record?.version ?? 0, Math.floor(this.#member.runtime.wallClock())];
-    const changeWith = ({ pages, sum }: FileShape): Change => ({
-      key,
-      base,
-      keptPages,
-      record: { ...next, pages, sum, changedAtMs },
-    });
-    // A tenant that had all migrations gets a change of no pages, which notes that.
-    const isNoted = record === undefined || (record.schema === next.schema && record.migrations === next.migrations);
-    const first = run.first ?? (isNoted ? undefined : { changes: new Uint8Array(0), after: record });
-    const log = async (payload: Payload): Promise<boolean> => {
-      if (first === undefined) return await this.proposer.propose(group, { kind: 'confirm', key, base }, payload);
-      // The runner limits what commands add, but not the schema of a new tenant, or a migration.
-      const addedBytes =
-        PAGE_BYTES * (first.after === undefined ? run.writtenPages : first.after.pages - (record?.pages ?? 0));
-      if (record === undefined) this.#limits.take(addedBytes, !this.space.isFull(group));
-      else if (!isNoted && keptPages > 0) this.#limits.take(addedBytes, this.space.mayUseReserve(group));
-      else if (addedBytes > first.changes.length) this.#limits.take(addedBytes - first.changes.length, true);
-      try {
-        return await this.proposer.commit({ group, key, version: next.version, with: changeWith }, first, run, payload);
-      } catch (error) {
-        if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
-        // A later chunk has met a damaged page, so the next run mends the file first.
-        replica.files.doubt(key);
-        return false;
-      }
-    };
-    return {
-      outcomes: run.outcomes,
-      runMs: run.runMs,
-      callerReaders: run.callerReaders,
-      recorded: run.recorded,
-      changedBytes: first && first.after === undefined ? run.writtenPages * PAGE_BYTES : (first?.changes.length ?? 0),
-      log,
-      [Symbol.dispose]: () => run[Symbol.dispose](),
     };
   }
 

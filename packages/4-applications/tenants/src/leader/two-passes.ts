@@ -8,7 +8,8 @@ import { databaseOf, storedKeyOfTenant } from '../format/tenant-record.js';
 import { callsWithinBudget, spendOnCalls } from './copy-budget.js';
 import type { CallsOfCaller, WriteJob } from './jobs.js';
 import { instanceOf, type PreparedTenant } from './prepared-tenant.js';
-import type { Ran, TenantOperations } from './tenant-operations.js';
+import type { Ran } from './ran.js';
+import type { TenantOperations } from './tenant-operations.js';
 
 /** Commands for one tenant, and their second pass. */
 export interface Commands<T> {

@@ -18,7 +18,7 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
     'e2e/{chat,counting}-program.mjs',
     'e2e/tenants-program.mjs',
     'e2e/soak/member-program.mjs',
-    'test/stored-data/write.mjs',
+    'test/stored-data/{write,write-tabs,tabs-page}.mjs',
   ],
   'packages/4-applications/node': ['build-console.mjs'],
   'packages/2-multi-raft/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],

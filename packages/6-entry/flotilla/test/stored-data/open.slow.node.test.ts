@@ -21,6 +21,7 @@ type Values = Record<string, unknown>;
 type Instance = Record<string, (...args: unknown[]) => Promise<unknown>>;
 interface Keyed {
   of(key: string, options: object): Instance;
+  follow(key: string): AsyncIterable<unknown>;
 }
 interface Rows {
   readonly orders: readonly object[];
@@ -170,6 +171,10 @@ describe.each(LEVELS)('release 0.%i', (level) => {
       const read = async () => plain(await instance['all']!()) as { heard: string[] };
       await until(async () => (await read()).heard.length >= heard[key]!.length);
       expect(await read()).toEqual({ ...state, heard: heard[key] });
+      // A follower decodes the stored keys itself, also those of a former format.
+      const followed = (member as unknown as Keyed).follow(key)[Symbol.asyncIterator]();
+      expect(plain((await followed.next()).value)).toEqual({ ...state, heard: heard[key] });
+      await followed.return?.();
       expect(await instance['add']!(4, 'later')).toBe((state['total'] as number) + 4);
     }
     if (level >= 7) {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
@@ -16,7 +16,9 @@ export const LEVELS = readdirSync(import.meta.dirname)
 export function unpack<Expected>(level: number, name: string): { folder: string; expected: Expected } {
   const folder = mkdtempSync(join(tmpdir(), 'stored-data-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const archive = join(import.meta.dirname, `0.${level}.0.tar.gz`);
+  // A set that was written later than the release's others has an archive of its own.
+  const own = join(import.meta.dirname, `0.${level}.0-${name}.tar.gz`);
+  const archive = existsSync(own) ? own : join(import.meta.dirname, `0.${level}.0.tar.gz`);
   execFileSync('tar', ['-xzf', archive, '-C', folder]);
   const expected = JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8'));
   const realNow = Date.now;

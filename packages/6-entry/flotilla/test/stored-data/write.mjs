@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import {
   account,
   HOUR_MS,
@@ -18,7 +18,8 @@ import {
   TENANTS,
 } from './applications.mjs';
 
-const [levelText, libraryPath, commandPath, setName] = process.argv.slice(2);
+const { values, positionals } = parseArgs({ options: { only: { type: 'string' } }, allowPositionals: true });
+const [levelText, libraryPath, commandPath, setName] = positionals;
 const level = Number(levelText);
 const PATIENT = { timeoutMs: 60_000 };
 /** So few that each group has a snapshot, and entries after it. */
@@ -29,6 +30,7 @@ const ROUNDS = Array.from({ length: 31 }, (_, at) => at + 1);
 const SETS = {
   keys: [1, writeKeys],
   group: [1, writeGroup],
+  'multi-raft': [2, writeMultiRaft],
   machines: [3, writeMachines],
   single: [6, writeSingle],
   tenants: [8, writeTenants],
@@ -101,6 +103,41 @@ async function writeGroup() {
   return { text: Buffer.from(result).toString() };
 }
 
+async function writeMultiRaft() {
+  const { MultiRaft, openNodeStorage, webSocketTransport } = await load('index');
+  const members = new Map(SEEDS.map((address, at) => [at + 1, address]));
+  const nodes = [];
+  for (const id of members.keys()) {
+    const place = { id, members, storage: await openNodeStorage({ folder: `multi-raft/${id}` }) };
+    nodes.push(
+      new MultiRaft({ ...place, transports: [webSocketTransport()], stateMachine: () => new Journal(), snapshotting }),
+    );
+  }
+  await Promise.all(nodes.map((node) => node.start()));
+  const founders = { 1: [1, 2, 3], 2: [1, 2], 3: [1, 2, 3], 4: [1, 2, 3] };
+  for (const [group, voters] of Object.entries(founders))
+    await Promise.all(voters.map((id) => nodes[id - 1].addGroup(Number(group), voters)));
+  const texts = {};
+  const propose = async (group, rounds) => {
+    for (const round of rounds) {
+      const { result } = await nodes[round % 2].propose(group, Buffer.from(`${group}.${round} `), PATIENT);
+      texts[group] = Buffer.from(result).toString();
+    }
+  };
+  await propose(1, ROUNDS);
+  // Group 2 gets a third voter, which begins with a snapshot.
+  await propose(2, ROUNDS);
+  await nodes[2].joinGroup(2);
+  await nodes[(await nodes[0].whenLeader(2)) - 1].changeMembers(2, [{ addVoter: 3 }]);
+  await propose(2, ROUNDS.slice(0, 3));
+  // Group 3 has no snapshot, and group 4 is deleted.
+  await propose(3, ROUNDS.slice(0, 3));
+  await nodes[0].propose(4, Buffer.from('deleted'), PATIENT);
+  for (const node of nodes) await node.removeGroup(4);
+  for (const node of nodes) await Promise.all(node.groupIds().map((group) => node.read(group)));
+  return { texts };
+}
+
 async function inCluster(start, name, options) {
   const place = { seeds: SEEDS, numGroups: 2, compaction: { entries: SNAPSHOT_ENTRIES } };
   const members = await Promise.all(
@@ -171,11 +208,11 @@ if (setName === undefined) {
   const folder = mkdtempSync(join(tmpdir(), 'stored-data-'));
   const paths = [libraryPath, commandPath].map((path) => resolve(path));
   for (const [name, [firstLevel]] of Object.entries(SETS)) {
-    if (level < firstLevel) continue;
+    if (level < firstLevel || name !== (values.only ?? name)) continue;
     spawnSync(process.execPath, [import.meta.filename, levelText, ...paths, name], { cwd: folder, stdio: 'inherit' });
     if (!existsSync(join(folder, `${name}.json`))) throw new Error(`the data set ${name} was not written`);
   }
-  const archive = join(import.meta.dirname, `0.${level}.0.tar.gz`);
+  const archive = join(import.meta.dirname, `0.${level}.0${values.only === undefined ? '' : `-${values.only}`}.tar.gz`);
   // Most of a log's segment is zeros.
   execFileSync('find', [folder, '-size', '+1M', '-exec', 'fallocate', '--dig-holes', '{}', ';']);
   execFileSync('tar', ['-czSf', archive, '--owner=0', '--group=0', '--numeric-owner', '-C', folder, '.']);

@@ -7,17 +7,18 @@ import { expect, test } from 'vitest';
 import { tabsBrowser } from '../test/stored-data/tabs-browser.mjs';
 
 const STORED = join(import.meta.dirname, '../test/stored-data');
-const LEVELS = readdirSync(STORED).flatMap((name) => /^0\.(\d+)\.0-tabs\.json\.gz$/.exec(name)?.[1] ?? []);
+const FILES = readdirSync(STORED).filter((name) => name.endsWith('-tabs.json.gz'));
 
-test.for(LEVELS)('a tab opens the data of release 0.%s, and writes on', async (level, context) => {
+test.for(FILES)('a tab opens %s, and writes on', async (file: string, context) => {
   context.skip(findChromium() === undefined, 'Chromium is not installed');
-  const { states, databases } = JSON.parse(
-    gunzipSync(readFileSync(join(STORED, `0.${level}.0-tabs.json.gz`))).toString(),
-  ) as { states: Record<string, { total: number }>; databases: object[] };
+  const { states, databases } = JSON.parse(gunzipSync(readFileSync(join(STORED, file))).toString()) as {
+    states: Record<string, { total: number }>;
+    databases: object[];
+  };
   await using browser = await tabsBrowser(join(import.meta.dirname, '../dist'));
   const tab = await browser.open();
   await tab.run('load', databases);
-  await tab.run('join', Number(level));
+  await tab.run('join', Number(file.split('.')[1]));
   expect(await tab.run('states')).toEqual(states);
   expect(await tab.run('find', 'owner of large')).toEqual(['large']);
   for (const [key, { total }] of Object.entries(states))

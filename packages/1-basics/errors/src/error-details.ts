@@ -109,7 +109,7 @@ export interface ErrorDetails {
   /**
    * A lease is gone, and with it every key that was attached to it. A lock, an election or a registration that stood on
    * it is lost. `lease` was revoked, or its owner did not keep it alive for its time to live: the owner was stopped,
-   * paused or cut off.
+   * paused or cut off. If `lock` rejects with the outcome `unknown`, its callback has run, but maybe not alone.
    *
    * What to do: Stop what the lease protected, then take the lock, or grant a lease, again.
    */

@@ -124,7 +124,8 @@ export class ScopedClient extends BasicClient implements KeyValueClient {
    */
   lock(name: BytesLike, options?: LockOptions): Promise<Lock>;
   /**
-   * Runs a callback under a lock, and releases the lock however the callback ends. Resolves to its result.
+   * Runs a callback under a lock, and releases the lock however the callback ends. Resolves to its result. Rejects
+   * with LeaseExpired if the lock was lost while the callback ran.
    *
    * @example
    * await db.lock('report', (lock) => db.put('report/title', 'draft', { lock }));

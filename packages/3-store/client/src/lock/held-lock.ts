@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/errors';
 import type { KeyValue } from '@flotilla/protocol';
 import type { KeyAccess } from '../client-api.js';
 import type { BytesLike } from '../data/arguments.js';
@@ -54,12 +55,23 @@ export class HeldLock implements Lock {
   }
 
   release(): Promise<void> {
-    return this.#entry.lease.release();
+    const { lease } = this.#entry;
+    // Reads the clock, or a release after a long pause would hide the loss.
+    void lease.isLost;
+    return lease.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
+}
+
+/** The outcome is unknown, so that nobody repeats the callback as if it had not run. */
+export function lostDuringCallback({ name, lease, signal }: Lock): FlotillaError<'LeaseExpired'> {
+  const message =
+    `the lock ${JSON.stringify(name)} was lost while its callback ran, so others may have held it too. ` +
+    'Check what the callback has done; if it blocks the process, raise ttlMs';
+  return new FlotillaError('LeaseExpired', { message, details: { lease }, cause: signal.reason, outcome: 'unknown' });
 }
 
 /** The leadership that this client won in an election. */

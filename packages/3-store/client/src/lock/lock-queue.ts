@@ -15,7 +15,7 @@ import type { CallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
 import { KEY_GONE, KEYSPACE_DROPPED } from '../lease/held-lease.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
-import { HeldLock, type QueueEntry } from './held-lock.js';
+import { HeldLock, lostDuringCallback, type QueueEntry } from './held-lock.js';
 import type { LockCallback, LockOptions } from './lock-api.js';
 import { LockGuard } from './lock-guard.js';
 import { LockKeys, type QueueKind } from './lock-keys.js';
@@ -57,7 +57,7 @@ export class LockQueue {
     this.#parts = parts;
   }
 
-  /** Takes a lock. With a callback, holds it only while that runs. */
+  /** Takes a lock. With a callback, holds it only while that runs, and rejects if it was lost meanwhile. */
   async lock<T>(
     core: CallRunner,
     name: BytesLike,
@@ -68,12 +68,15 @@ export class LockQueue {
     if (isShort && third !== undefined) throw badArgument('options', 'come before the callback', second);
     const [options = {}, callback] = isShort ? [undefined, second] : [second, third];
     if (callback !== undefined) check('callback', callback, FUNCTION);
-    const lock = new HeldLock(await this.wait(core, 'lock', name, options));
+    const entry = await this.wait(core, 'lock', name, options);
+    const lock = new HeldLock(entry);
     if (callback === undefined) return lock;
     const { gate } = core.scope;
     const work = async (): Promise<T> => callback(lock);
     try {
-      return await (gate?.run(() => gate.admitCallsOf(work)) ?? work());
+      const result = await (gate?.run(() => gate.admitCallsOf(work)) ?? work());
+      if (entry.lease.isLost) throw lostDuringCallback(lock);
+      return result;
     } finally {
       await lock.release();
     }

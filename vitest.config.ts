@@ -116,6 +116,7 @@ const deno = unitTests('deno', {
     'packages/4-applications/node/src/http/http-drain.test.ts',
     'packages/4-applications/node/src/backups/{backup-tools,stores,typed-time}.test.ts',
     'packages/2-multi-raft/quic-transport-ponyfill/test/*.test.ts',
+    'packages/4-applications/source-files/src/machine-files.test.ts',
     'packages/4-applications/sqlite-engine/src/{connection/recursion-check,connection/tenant-connection,running/bounded-rows,running/shared-runs,running/tenant-engine}.test.ts',
     'packages/4-applications/sqlite/test/{commands,convert,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
     ...REPEATED,
@@ -133,7 +134,7 @@ const chromium = (executablePath: string): Project =>
     name: 'chromium',
     include: ['**/*.browser.test.ts', ...REPEATED],
     exclude: [
-      'packages/*/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
+      'packages/*/{storage-node,transport-ws,transport-quic,node,source-files,sqlite,sqlite-engine,flotilla}/**',
       // A page cannot set the header Origin.
       'packages/3-store/http/test/origins.test.ts',
     ],

@@ -68,6 +68,7 @@ export const PARTS = {
       subject('automatic-backups', range(seed, 10), 40_000),
       subject('mistakes', '1..20', 60_000),
       subject('canary', '1..20', 60_000),
+      subject('machine-deploys', '1..20', 60_000),
     ]),
     program('slow-links', () => [proof('simulate', '--slow-links', '--seeds', '1..40')]),
     program('lasting-faults', () => [proof('simulate', '--lasting-faults', '--seeds', '1..10')]),

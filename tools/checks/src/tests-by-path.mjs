@@ -28,7 +28,7 @@ export const TESTS_BY_PATH = [
   ['examples/{assistant,rooms}/**', checks('docs')],
   ['packages/3-store/client/**', server('clients', 'locks')],
   [
-    'packages/*/{tenants,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
+    'packages/*/{tenants,machine/src/deploys,source-files,sqlite-engine,sqlite/src/tenants,node/src/tenants}/**',
     [
       'tools/proof/crash-points/**',
       'packages/4-applications/sqlite/test/tenant*',

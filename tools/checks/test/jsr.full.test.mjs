@@ -13,8 +13,8 @@ import { deno, environment } from '../src/user-computer.mjs';
 import { exists, root } from '../src/workspace.mjs';
 
 /**
- * This Deno has `publish` built in. Deno 2.9.10 downloads the newest `jsr` package for it, so the verdict would depend on
- * the registry and on the day.
+ * This Deno has `publish` built in. Deno 2.9.10 downloads the newest `jsr` package for it, so the verdict would depend
+ * on the registry and on the day.
  */
 const PUBLISHING_DENO = '2.9.5';
 

@@ -15,7 +15,7 @@ const LAYERS = [
   ['client', 'tokens'],
   ['idempotency'],
   ['gateway', 'http', 'machine'],
-  ['tenants'],
+  ['tenants', 'source-files'],
   ['sqlite-engine', 'backups'],
   ['testing', 'node', 'tabs'],
   ['simulator', 'sqlite'],
@@ -28,7 +28,7 @@ const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
 
 /** The code that may import modules of Node. */
 const RUNTIME_BOUND =
-  /^packages\/[^/]+\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|node|sqlite|flotilla|linearizability\/src\/main\.ts$)/;
+  /^packages\/[^/]+\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|node|source-files|sqlite|flotilla|linearizability\/src\/main\.ts$)/;
 
 const isProduct = (path) => /\/src\/.*\.tsx?$/.test(path) && !/\.test\.ts$|\/testdata\//.test(path);
 

@@ -9,9 +9,9 @@ import { printResult, warn } from '../output/print.js';
 
 const RELEASE_HELP = 'its id or its name, as flotilla status shows them';
 
-/** `flotilla release`: which tenants meet a release of the cluster's databases. */
+/** `flotilla release`: which instances and tenants meet a release of the program. */
 export function releaseCommand(): Command {
-  return commandGroup('release', 'try a release of the databases on a few groups, and promote or withdraw it', [
+  return commandGroup('release', 'try a release of your program on a few groups, and promote or withdraw it', [
     holdCommand(),
     promoteCommand(),
     withdrawCommand(),
@@ -20,14 +20,14 @@ export function releaseCommand(): Command {
 }
 
 function holdCommand(): Command {
-  return clusterCommand('hold', 'before a deploy: let the next release run only the tenants of a few groups')
+  return clusterCommand('hold', 'before a deploy: let the next release run only in a few groups')
     .requiredOption('--groups <count>', 'how many groups the canary has', wholeNumber(1))
     .action((options: ConnectionOptions & { readonly groups: number }) =>
       withClient(options, async ({ releases }) => {
         const state = await releases.hold({ groups: options.groups });
-        printState(options, state, [
-          `the next release is held: it runs only the tenants of ${groupList(state.groups)}, and its members stay unready`,
-          `"flotilla tenant list --group ${state.groups.join(' ')}" lists these tenants`,
+        printResult(options, state, [
+          `the next release is held: it runs only in ${groupList(state.groups)}, and its members stay unready`,
+          `"flotilla tenant list --group ${state.groups.join(' ')}" lists the tenants there`,
           'next: deploy to one member, and compare the failures in "flotilla status"',
           'then run "flotilla release promote" or "flotilla release withdraw RELEASE"',
         ]);
@@ -36,11 +36,11 @@ function holdCommand(): Command {
 }
 
 function promoteCommand(): Command {
-  return clusterCommand('promote', 'end the hold, so that the held release gets all tenants').action(
+  return clusterCommand('promote', 'end the hold, so that the held release gets all groups').action(
     (options: ConnectionOptions) =>
       withClient(options, async ({ releases }) =>
-        printState(options, await releases.promote(), [
-          'no release is held now: the newest release that is not withdrawn gets all tenants',
+        printResult(options, await releases.promote(), [
+          'no release is held now: the newest release that is not withdrawn gets all groups',
           'next: deploy that release to the members that lack it',
         ]),
       ),
@@ -54,9 +54,9 @@ function withdrawCommand(): Command {
       withClient(options, async (client) => {
         const state = await client.releases.withdraw(release);
         const blockedGroups = await warnOfBlockedGroups(client);
-        printState(options, { ...state, blockedGroups }, [
-          `the release ${shown(release)} is withdrawn: its members keep voting, but serve no tenants, also after a restart`,
-          'the tenants keep the changes that its calls and migrations have made',
+        printResult(options, { ...state, blockedGroups }, [
+          `the release ${shown(release)} is withdrawn: its members keep voting, but run no calls, also after a restart`,
+          'the instances and tenants keep the changes that its calls and migrations have made',
           ...holdLines(state),
           'next: deploy another release to these members. "flotilla release reinstate" undoes the withdrawal',
         ]);
@@ -70,8 +70,8 @@ function reinstateCommand(): Command {
     .action((release: string, options: ConnectionOptions) =>
       withClient(options, async ({ releases }) => {
         const state = await releases.reinstate(release);
-        printState(options, state, [
-          `the release ${shown(release)} is not withdrawn now, so its members may serve tenants`,
+        printResult(options, state, [
+          `the release ${shown(release)} is not withdrawn now, so its members may run calls`,
           ...holdLines(state),
           'next: check its members in "flotilla status"',
         ]);
@@ -88,15 +88,4 @@ async function warnOfBlockedGroups({ admin }: FlotillaClient): Promise<readonly 
 function holdLines({ groups }: RolloutState): string[] {
   if (groups.length === 0) return [];
   return [`the hold goes on: a new release runs only ${groupList(groups)}, until "flotilla release promote"`];
-}
-
-function printState(
-  options: ConnectionOptions,
-  state: RolloutState & { readonly blockedGroups?: readonly number[] },
-  lines: readonly string[],
-): void {
-  const machines = state.typedMachines.map((name) => shown(name)).join(', ');
-  if (machines !== '')
-    warn(`the code of typed machines is neither held nor withdrawn, and runs on every member: ${machines}`);
-  printResult(options, state, lines);
 }

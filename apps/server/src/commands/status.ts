@@ -16,6 +16,7 @@ import {
   databaseTotals,
   type TenantTotals,
   tenantTotals,
+  typedMachineTotals,
   timeText,
   type TrailingReplica,
   trailingReplicas,
@@ -48,6 +49,7 @@ export function statusCommand(): Command {
     const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
     const tenants = tenantTotals(reportsOf(answers));
     const databases = databaseTotals(reportsOf(answers));
+    const typedMachines = typedMachineTotals(reportsOf(answers));
     const backups = backupStanding(reportsOf(answers));
     if (options.json === true) {
       json({
@@ -57,6 +59,7 @@ export function statusCommand(): Command {
         replicationFactor: replicationFactor ?? null,
         health,
         ...(tenants && { tenants, databases }),
+        ...(typedMachines && { typedMachines }),
         ...(backups && { backups }),
       });
     } else {
@@ -72,6 +75,10 @@ export function statusCommand(): Command {
         const where = `${isNamed ? `database ${printable(name)}: ` : ''}${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}`;
         line(where + tenantsText(totals));
         for (const text of releaseLines(totals, (node) => idAndName(node, names))) line(isNamed ? `  ${text}` : text);
+      }
+      if (typedMachines !== undefined) {
+        line('typed machines:');
+        for (const text of releaseLines(typedMachines, (node) => idAndName(node, names), false)) line(`  ${text}`);
       }
       if (backups !== undefined) line(printable(backupsText(backups)));
       for (const problem of health.problems) line(problemText(problem));

@@ -13,6 +13,7 @@ const STATES = { accepted: '', checking: ', being checked', refused: ', refused'
 export function releaseLines(
   { releases, rollout }: Pick<TenantTotals, 'releases' | 'rollout'>,
   nameOf: (node: number) => string,
+  hasMigrations: boolean = true,
 ): string[] {
   const members = releases.map((release) => {
     const { nodes, state, migrations, id, standing } = release;
@@ -20,8 +21,9 @@ export function releaseLines(
     const named = special.slice(0, NAMED_MAX).join(', ') + (special.length > NAMED_MAX ? ' and more' : '');
     const last = migrations.length === 0 ? '' : `, the last is ${migrations.at(-1)}`;
     const detail = special.length === 0 ? last : `, with ${named}, which others lack`;
-    const title = id === undefined ? '' : `; release ${titleOf(release)}${standing ? `, ${standing}` : ''}`;
-    return `${nodes.map(nameOf).join(', ')}: ${counted(migrations.length, 'migration')}${detail}${STATES[state]}${title}`;
+    const title = id === undefined ? [] : [`release ${titleOf(release)}${standing ? `, ${standing}` : ''}`];
+    const [first, ...rest] = [...(hasMigrations ? [counted(migrations.length, 'migration') + detail] : []), ...title];
+    return `${nodes.map(nameOf).join(', ')}: ${[`${first}${STATES[state]}`, ...rest].join('; ')}`;
   });
   return [...members, ...canaryLines(releases, rollout?.canaryGroups ?? [])].map((text) => printable(text));
 }

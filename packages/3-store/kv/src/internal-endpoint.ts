@@ -23,6 +23,7 @@ export type {
   MachinesReport,
   QueryRequest,
   RewriteBudget,
+  DeploysReport,
   TenantsReport,
 } from './state-machine/call-handler.js';
 export { extensibleOf, machineStatus } from './state-machine/kv-groups.js';
@@ -39,6 +40,7 @@ export { dataLimitBytes } from './quota/quota-bounds.js';
 export {
   type MemberTenantsReport,
   type ReleaseTotals,
+  type MemberDeploysReport,
   releaseTotals,
   type RolloutTotals,
   rolloutTotals,

@@ -31,7 +31,7 @@ export interface KeyedCall {
   readonly idempotencyKey: string;
   readonly headKey: string;
   readonly call: Call;
-  /** For a tenant: the id of the release of the calling member. */
+  /** The id of the release of the calling member, if a member calls. */
   readonly release?: number | undefined;
 }
 

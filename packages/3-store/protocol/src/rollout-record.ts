@@ -1,7 +1,10 @@
-// What operators have decided about the releases of a cluster's databases. It is JSON in the directory keyspace.
+// What operators have decided about the releases of a cluster's program. It is JSON in the directory keyspace.
 
-/** The name of a database follows. */
-export const DEPLOY_RECORD_PREFIX = 'deploys/';
+/** Begin the keys of a machine's record of deploys, and of its record of calls. The name of the machine follows. */
+export const RECORD_PREFIXES = {
+  database: { deploys: 'deploys/', calls: 'calls/' },
+  typed: { deploys: 'machine-deploys/', calls: 'machine-calls/' },
+} as const;
 export const ROLLOUT_KEY = 'rollout';
 
 /** The ids of releases begin here. A call carries one in the place of a typed machine's version, which is lower. */
@@ -12,10 +15,10 @@ export interface RolloutRecord {
   readonly version: number;
   /** Releases, each by its id as the status shows it, or by its name. */
   readonly withdrawn: readonly string[];
-  /** While this is set, a release that is not stable runs only the tenants of these groups. */
+  /** While this is set, a release that is not stable runs only in these groups. */
   readonly canary?: {
     readonly groups: readonly number[];
-    /** The ids of the stable releases of all databases. */
+    /** The ids of the stable releases. */
     readonly stable: readonly string[];
   };
 }

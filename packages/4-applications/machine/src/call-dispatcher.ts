@@ -11,6 +11,7 @@ import type {
 } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
 import type { DatabaseHandler } from './databases/tenant-route.js';
+import type { ProgramDeploys } from './deploys/program-deploys.js';
 import { addressOf } from './instance/instance-address.js';
 import { Level3Replay } from './migrations/level-3-replay.js';
 import { decodeAnyBatch } from './migrations/member-batch.js';
@@ -23,14 +24,16 @@ export class CallDispatcher implements CallHandler {
   typed: MachineHandler | undefined;
   /** Set once the member keeps files. */
   databases: DatabaseHandler | undefined;
+  /** Set if the member takes part in deploys. See `deploysOf`. */
+  deploys: ProgramDeploys | undefined;
   readonly level3: Level3Replay;
-  readonly #machines: MachinesByName;
+  readonly machines: MachinesByName;
   readonly #groups: KvGroups;
   readonly #options: TimerOptions;
   #member: MemberNode | undefined;
 
   constructor(machines: MachinesByName, groups: KvGroups, options: TimerOptions) {
-    this.#machines = machines;
+    this.machines = machines;
     this.#groups = groups;
     this.#options = options;
     this.level3 = new Level3Replay(machines, groups, options);
@@ -57,6 +60,7 @@ export class CallDispatcher implements CallHandler {
   }
 
   start(node: ClusterNode, runtime: Runtime): () => void {
+    this.deploys?.start(node, runtime);
     const tick = (): void => {
       timer = runtime.setTimer(TICK_MS, tick);
       this.#tick(node, runtime);
@@ -77,11 +81,12 @@ export class CallDispatcher implements CallHandler {
       unwatch();
       unwatchLevel();
       this.typed?.stop();
+      this.deploys?.started?.stop();
     };
   }
 
   report(): MachinesReport | undefined {
-    const report = this.typed?.report();
+    const report = this.typed && { ...this.typed.report(), ...this.deploys?.report() };
     return report && (this.databases?.addToReport(report) ?? report);
   }
 
@@ -100,11 +105,20 @@ export class CallDispatcher implements CallHandler {
   #tick(node: ClusterNode, runtime: Runtime): void {
     const peers = peersOf(node);
     if (peers === undefined) return;
-    const [groups, machines] = [this.#groups, this.#machines];
-    this.#member ??= { node, peers, runtime, groups, machines, tenants: () => this.databases };
+    const [groups, machines] = [this.#groups, this.machines];
+    this.#member ??= {
+      node,
+      peers,
+      runtime,
+      groups,
+      machines,
+      tenants: () => this.databases,
+      deploys: () => this.deploys?.started,
+    };
     // Other members may pass the gate first, and ask this one about its code.
     this.typed ??= new MachineHandler(this.#member, this.level3.formerInstances(node), this.#options);
     if (gateRefusal(node) !== undefined) return;
+    this.deploys?.started?.tick();
     this.typed.tick();
     this.level3.tick(this.#member, this.typed);
   }

@@ -13,6 +13,7 @@ import {
 import { checkState } from '@flotilla/machine-format/internal';
 import { MACHINE_NAME } from '@flotilla/protocol/internal';
 import type { QueryContext } from './contexts.js';
+import { DEFINED_IN, filesCalling } from './defining-files.js';
 import type {
   AnyMachine,
   Effects,
@@ -27,6 +28,7 @@ import type {
   WithContext,
   WithOwnInstance,
 } from './machine-types.js';
+import { checkPlainData } from './plain-data.js';
 
 const INDEXES_MAX = 16;
 const VERSION_MAX = 10_000;
@@ -81,6 +83,7 @@ export function defineMachine<
     'indexes',
     'indexRevisions',
     'schemas',
+    'plainData',
     'keyed',
     'version',
     'previous',
@@ -94,6 +97,7 @@ export function defineMachine<
     indexes,
     indexRevisions,
     schemas,
+    plainData,
     keyed,
     previous,
     migrate,
@@ -108,6 +112,7 @@ export function defineMachine<
   const twice = Object.keys(queries).find((name) => Object.hasOwn(commands, name));
   if (twice !== undefined) throw invalidArgument('queries', `${twice} is both a command and a query`);
   if (schemas !== undefined) checkSchemas(schemas, { ...commands, ...queries });
+  if (plainData !== undefined) checkPlainData(plainData, { ...commands, ...queries, ...effects });
   if (previous !== undefined || migrate !== undefined) checkMachine('previous', previous);
   if (migrate !== undefined) check('migrate', migrate, FUNCTION);
   const first = initial();
@@ -115,6 +120,7 @@ export function defineMachine<
   const version = versionOf(definition.version, previous);
   return Object.freeze({
     [BRAND]: { first },
+    [DEFINED_IN]: filesCalling(defineMachine),
     version,
     initial,
     commands: commands as WithContext<C>,
@@ -123,6 +129,7 @@ export function defineMachine<
     indexes,
     indexRevisions,
     schemas,
+    plainData,
     keyed,
     previous,
     migrate,

@@ -160,6 +160,8 @@ test('instances and timers keep their keys', () => {
     '_machine/{a%7B}',
     '_machine/hall/{%}/timer/00000000010-00000000z',
   ]);
+  expect(timerIdOf(36, 35, { version: 2, argumentsTaken: 3, deploy: 7 })).toBe('00000000010-00000000z.3_7-2');
+  expect(toHex(encodeTimer({ ...timer, isForced: true }))).toBe('016102810101');
   expect(timerIdOf(36, 35, { version: 2 })).toBe('00000000010-00000000z-2');
   expect(timerIdOf(36, 35, { version: 2, argumentsTaken: 3 })).toBe('00000000010-00000000z.3-2');
 });
@@ -175,6 +177,7 @@ test('the key of a trace, the call that removes, and the error of a stale run at
 test('effects and messages keep their keys and bytes', () => {
   const machine = { version: 2, commands: { d() {} }, effects: { e() {} } };
   const outgoing = new Outgoing(machine, {
+    machine: 'm',
     post: { newId: () => 'i', checkReceiver() {}, runner: () => 'r' },
     now: 1,
     trace: 't',

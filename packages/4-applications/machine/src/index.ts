@@ -37,6 +37,7 @@ export type {
 } from '@flotilla/client';
 export type { Member, MemberOfMachines } from './member.js';
 export type { Machines } from './named-machines.js';
+export type { PlainData } from './plain-data.js';
 export type { TimerFailure } from './timers/timer-failure.js';
 export type {
   CopyFromOptions,

@@ -28,7 +28,6 @@ export {
   ActionRecorder,
   type WorkFacts,
   type RecordedActions,
-  orderedBy,
 } from './databases/action-recorder.js';
 export type { RanBatch, RanCall } from './databases/replayed-code.js';
 export {
@@ -47,5 +46,51 @@ export type { StoredInstance } from './outbox/outbox-keeper.js';
 export { dueTimers } from './timers/timer-index.js';
 export type { EffectCall, Linked, MessageTo, TimerCall } from './typed-links.js';
 export { waitAfter } from './timers/timer-waits.js';
+export { leads } from './leader/leadership.js';
+
+// For deploys.
+export { definingFilesOf, filesCalling } from './defining-files.js';
+export { CanaryCounts } from './deploys/canary-counts.js';
+export type { ClientSource, DeployMember } from './deploys/deploy-member.js';
+export {
+  type DeployRecord,
+  hasNewMigrations,
+  isNewDeploy,
+  newMigrationsOf,
+  recordedMigrationsOf,
+  withDeploy,
+} from './deploys/deploy-record.js';
+export type { CallOrigin, Deploys } from './deploys/deploys.js';
+export type { FileFitness } from './deploys/leader-fitness.js';
+export type { MemberDeploys } from './deploys/member-deploys.js';
+export {
+  compareHistory,
+  type Comparison,
+  verdictOn,
+  conflictText,
+  type MigrationIdentity,
+  UNLESS_IT_DAMAGES,
+} from './deploys/migration-identity.js';
+export { deploysOf, type ProgramDeploys } from './deploys/program-deploys.js';
+export {
+  type CodeFiles,
+  digestOf as releaseDigestOf,
+  functionTextsOf,
+  releaseNameOf,
+} from './deploys/program-release.js';
+export type { Examination, Examiner } from './deploys/release-check.js';
+export { reportOfDeploys } from './deploys/release-report.js';
+export type { NewerRelease } from './deploys/release-view.js';
+export {
+  ANY_PARAMETERS,
+  FUNCTIONS_FILE,
+  type FunctionOutline,
+  type MigrationList,
+  type MigrationScript,
+  type Release,
+  type ReleaseFile,
+  wordsOf,
+} from './deploys/release.js';
+
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -1,6 +1,7 @@
 import type { Instance, StandardSchema, UntypedMachine } from '@flotilla/client';
 import type { IndexValue } from '@flotilla/protocol/internal';
 import type { CommandContext, EffectContext, EffectOptions, QueryContext, Receiver } from './contexts.js';
+import type { PlainData } from './plain-data.js';
 import type { EffectCall, Linked, LongMessage, ShortMessage } from './typed-links.js';
 
 /** The effects of any machine, by name. */
@@ -144,6 +145,7 @@ export interface Machine<State, C, Q, E = Effects, I = Indexes<never>, Keyed = b
   readonly indexes?: I | undefined;
   readonly indexRevisions?: Readonly<Record<string, number | undefined>> | undefined;
   readonly schemas?: Readonly<Record<string, StandardSchema<unknown, unknown> | undefined>> | undefined;
+  readonly plainData?: PlainData | undefined;
   readonly keyed?: Keyed | undefined;
   readonly previous: AnyMachine | undefined;
   readonly migrate: ((state: never) => State) | undefined;
@@ -194,6 +196,11 @@ export interface MachineDefinition<
    * array of arguments before the function runs, and must be synchronous. A token's holder can send any value.
    */
   readonly schemas?: NoInfer<ArgumentSchemas<C & Q>>;
+  /**
+   * The arguments whose keys are data, such as `{ submit: [0] }` for the answers of a form. During a deploy, older code
+   * then runs such a call, although no earlier call has had those keys.
+   */
+  readonly plainData?: PlainData;
   /** The number of this version. It is needed when `previous` is removed, after `migrateAll`. */
   readonly version?: number;
   /**

@@ -4,6 +4,7 @@ import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { TenantCopies } from './databases/tenant-copies.js';
+import type { ProgramDeploys } from './deploys/program-deploys.js';
 import type { AnyMachine } from './machine-types.js';
 import { instancesOf } from './instances.js';
 import { type MemberChanges, memberChangesOf } from './member-changes.js';
@@ -51,18 +52,26 @@ export interface MemberParts {
   /** The node's client of its own cluster. */
   readonly client: (options: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>;
   readonly gate: CallGate;
+  readonly deploys: ProgramDeploys;
   /** The tenants of each database among the machines, by its name. */
   readonly tenants?: ReadonlyMap<string, object>;
 }
 
 /** Makes a node a member that takes calls. It is a client of its own cluster, which finds leaders and retries. */
-export function memberOf({ machines, server, client, gate, tenants }: MemberParts): MemberOfMachines<Machines> {
+export function memberOf({
+  machines,
+  server,
+  client,
+  gate,
+  deploys,
+  tenants,
+}: MemberParts): MemberOfMachines<Machines> {
   const { node } = server;
   const instances = new Map(
     [...machines].map(([name, machine]) => [
       name,
       (tenants?.get(name) as Instances<AnyMachine> | undefined) ??
-        instancesOf(machine, client, () => node.nodeId, name, gate),
+        instancesOf(machine, client, deploys.callerOf(name), name, gate),
     ]),
   );
   return {

@@ -17,5 +17,5 @@ export { groupList, numberRanges, type Problem, type ProblemKind, timeText } fro
 export { type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
 export { endangeredGroups, groupsLeftWithoutRelease } from './health/stop-check.js';
 export { type BackupStanding, backupStanding } from './health/backup-problems.js';
-export { blockedGroupProblems } from './health/rollout-problems.js';
+export { blockedGroupProblems, typedMachineTotals } from './health/rollout-problems.js';
 export { databaseTotals, type TenantTotals, tenantTotals } from './health/tenant-problems.js';

@@ -10,7 +10,7 @@ import type {
   VacuumSpec,
 } from '@flotilla/tenants/internal';
 import { isSameFunction } from './code/function-text.js';
-import { ownFilesOf, type ResolvedImport } from './code/own-files.js';
+import { ownFilesOf, type ResolvedImport } from '@flotilla/source-files/internal';
 import { type CodeOrigin, releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';

@@ -1,9 +1,10 @@
 import { invalidConfig, record } from '@flotilla/errors/internal';
+import { filesCalling } from '@flotilla/machine/internal';
 import { replicateMachines } from '@flotilla/node/internal/server';
 import { CONVERSION_ADVICE } from '@flotilla/storage-node/internal';
 import { TENANT_HISTORY } from '@flotilla/tenants/internal';
 import type { SqlFunctions } from './sqlite-api.js';
-import { defineDatabase } from './tenants/define-database.js';
+import { databaseOf } from './tenants/define-database.js';
 import type { TenantsMember, TenantsOptions } from './tenants/tenants-api.js';
 
 const OF_SINGLE_DATABASE = `This release does not run the single database of 0.6 to 0.11. ${CONVERSION_ADVICE}`;
@@ -46,9 +47,11 @@ export async function replicateSqlite<Commands extends SqlFunctions, Queries ext
     tenantBytesMax: _5,
     effects: _6,
     release: _7,
+    plainData: _8,
     ...ofServer
   } = options;
   const history = { historyVersions: TENANT_HISTORY.versions, historyBytes: TENANT_HISTORY.bytes };
-  const member: object = await replicateMachines({ ...history, ...ofServer, machine: defineDatabase(options) });
+  const machine = databaseOf(options, filesCalling(replicateSqlite));
+  const member: object = await replicateMachines({ ...history, ...ofServer, machine });
   return member as TenantsMember<Commands, Queries>;
 }

@@ -195,11 +195,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     const { connection, nodes } = this.#host;
     const { service } = connection;
     if (this.#served?.service !== service) {
-      const instances = instancesOf(
-        this.#machine,
-        () => service.client(),
-        () => [...nodes][0]?.nodeId ?? 0,
-      );
+      const instances = instancesOf(this.#machine, () => service.client(), { node: () => [...nodes][0]?.nodeId ?? 0 });
       this.#served = { service, instances, ended: AbortSignal.any([this.#stopped, service.ended]) };
     }
     return this.#served;

@@ -6,6 +6,9 @@ export const TENANT_BYTES_DEFAULT: number = 4 * 2 ** 30;
 /** What the result of `defineDatabase` gives a member. Only it knows SQLite, so other programs need not load that. */
 export interface DatabaseSource {
   readonly tenantBytesMax: number;
+  /** The options of these names. `module` is a URL. */
+  readonly release: string | undefined;
+  readonly module: string | undefined;
   /** Reads and checks the migrations. Rejects with InvalidArgument or InvalidConfig. */
   load(): Promise<RunnerFactory>;
 }

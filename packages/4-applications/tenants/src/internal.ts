@@ -25,21 +25,9 @@ export type {
   VacuumSpec,
 } from './leader/runner.js';
 export { type DatabaseSource, type RunnerFactory, sourceOfDatabase, TENANT_BYTES_DEFAULT } from './database-source.js';
-export type { ClientSource } from './deploys/release-check.js';
 export type { DatabaseOptions } from './served-database.js';
 export { type KeptTenants, keepTenants, TENANT_HISTORY } from './tenant-groups.js';
-export { type DeployRecord, withDeploy } from './deploys/deploy-record.js';
 export { checkAgainst, checkRenames } from './deploys/deploy-rules.js';
-export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
-export {
-  type FunctionOutline,
-  type MigrationList,
-  type MigrationScript,
-  type Release,
-  ANY_PARAMETERS,
-  type ReleaseFile,
-  wordsOf,
-} from './deploys/release.js';
 
 // Calling them.
 export { type OwnDatabase, ownTenants } from './own-tenants.js';

@@ -6,22 +6,31 @@ import type { TenantCode } from './leader/runner.js';
 /** How the program of a member reaches one of its databases. */
 export interface OwnDatabase {
   readonly name: string;
-  readonly code: TenantCode;
+  readonly code: Pick<TenantCode, 'commands' | 'queries'>;
   readonly client: ClientSource;
   /** The node that serves stale queries; 0 for any. */
   readonly node: () => number;
+  /** The id of the program's release. */
+  readonly release: () => number;
   readonly gate?: CallGate;
 }
 
 /** The tenants as the program of a member calls them: each call carries the id of its release. */
-export function ownTenants<T extends TenantTypes>({ name, code, client, node, gate }: OwnDatabase): Tenants<T> {
+export function ownTenants<T extends TenantTypes>({
+  name,
+  code,
+  client,
+  node,
+  release,
+  gate,
+}: OwnDatabase): Tenants<T> {
   const { commands, queries } = code;
   const all = instancesFrom({
     machine: name,
     names: [...commands, ...queries],
     gate,
     client,
-    callerOf: (parts) => new ClientCaller(parts, { commands, queries, release: code.release.id, node }),
+    callerOf: (parts) => new ClientCaller(parts, { commands, queries, release, node }),
   });
   const { find: _find, ...shared } = all;
   const of: typeof all.of = (...given) => {

@@ -1,9 +1,5 @@
-import { orderedBy } from '@flotilla/machine/internal';
-import { ANY_VERSION } from '@flotilla/protocol/internal';
-import type { DatabaseRequests } from './deploys/database-requests.js';
-import { Deploys } from './deploys/deploys.js';
-import type { JointVerdict } from './deploys/joint-verdict.js';
-import type { ClientSource, ReleaseState } from './deploys/release-check.js';
+import type { Deploys, MemberDeploys } from '@flotilla/machine/internal';
+import { DatabaseCheck } from './deploys/database-check.js';
 import type { Mending } from './healing/mending.js';
 import { AcceptedWork } from './leader/accepted-work.js';
 import type { ChangeProposer } from './leader/change-proposer.js';
@@ -29,13 +25,10 @@ export interface DatabaseOptions {
 
 /** What all databases of a member share. */
 export interface SharedParts {
-  readonly all: () => Iterable<ServedDatabase>;
+  readonly deploys: MemberDeploys;
   readonly mending: Mending;
   readonly space: FreeSpace;
   readonly proposer: ChangeProposer;
-  readonly requests: DatabaseRequests;
-  readonly rollout: DatabaseMember['rollout'];
-  readonly exchangeRollout: DatabaseMember['exchangeRollout'];
   readonly work: DatabaseMember['work'];
   readonly usage: DatabaseMember['usage'];
 }
@@ -53,35 +46,23 @@ export class ServedDatabase implements RequestParts {
   readonly uploads: Uploads;
   readonly requests: TenantRequests;
   readonly accepted: AcceptedWork;
-  #isAnnounced = false;
 
   constructor(shared: TenantMember, parts: SharedParts, database: string, options: DatabaseOptions) {
     const { runner, scratch, tenantBytesMax } = options;
-    const suitsOthers = (id: number): boolean =>
-      [...parts.all()].every((each) => each === this || each.deploys.isServedBy(id));
-    const noteOrdered: DatabaseMember['noteOrdered'] = (group, actions) => {
-      for (const { machine = database, name, args } of actions.flatMap((action) => orderedBy(action) ?? [])) {
-        const receiver = [...parts.all()].find((each) => each.member.database === machine);
-        // The arguments may be those of any caller.
-        if (receiver?.runner.code.commands.includes(name) === true)
-          receiver.deploys.noteCall(name, args, ANY_VERSION, group);
-      }
-    };
+    const { requests, handOvers } = parts.deploys.member;
     const member = (this.member = {
-      noteOrdered,
       ...shared,
       database,
       runner,
-      suitsOthers,
-      requests: parts.requests,
-      rollout: parts.rollout,
-      exchangeRollout: parts.exchangeRollout,
+      requests,
+      handOvers,
       work: parts.work,
       usage: parts.usage,
     });
     this.runner = runner;
+    this.deploys = parts.deploys.byMachine.get(database) as Deploys;
+    parts.deploys.examiners.set(database, new DatabaseCheck(member, this.deploys.own, scratch));
     this.code = new MemberCode(member, () => this.deploys.checkAccepted());
-    this.deploys = new Deploys(member, this.code, scratch);
     this.operations = new TenantOperations(member, { ...parts, deploys: this.deploys }, tenantBytesMax);
     this.queues = new TenantQueues(member, this.operations);
     this.onCopies = new QueriesOnCopies(member, this.operations, this.queues);
@@ -95,18 +76,6 @@ export class ServedDatabase implements RequestParts {
     });
   }
 
-  /** Resolves and rejects as `Deploys.start` does. */
-  async checkRelease(client: ClientSource | undefined, joint: JointVerdict): Promise<void> {
-    await this.deploys.start(client, joint);
-    this.#isAnnounced = true;
-  }
-
-  /** It counts as accepted only once the other members have heard of it. */
-  get releaseState(): ReleaseState {
-    const { state } = this.deploys;
-    return state.kind === 'accepted' && !this.#isAnnounced ? { kind: 'checking' } : state;
-  }
-
   /** The batches that began before that time. */
   runningSince(time: number): Running[] {
     return [this.queues, this.onCopies].flatMap((each) => each.runningSince(time));
@@ -114,7 +83,6 @@ export class ServedDatabase implements RequestParts {
 
   /** Call it once a second. */
   keepUp(): void {
-    void this.deploys.refresh();
     this.queues.shorten();
     this.walks.forgetAbandoned();
     this.uploads.forgetIdle();

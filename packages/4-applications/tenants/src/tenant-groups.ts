@@ -1,7 +1,7 @@
-import { type ReadinessCheck, SessionStateMachine } from '@flotilla/cluster';
+import { SessionStateMachine } from '@flotilla/cluster';
 import type { KvGroups } from '@flotilla/kv';
 import { extensibleOf } from '@flotilla/kv/internal/endpoint';
-import { dispatcherOf } from '@flotilla/machine/internal';
+import { deploysOf, dispatcherOf } from '@flotilla/machine/internal';
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import type { OwnPages } from './backup/moment-pages.js';
@@ -10,17 +10,10 @@ import type { TenantOptions } from './member-tenants.js';
 import { Replicas } from './replica/replicas.js';
 import { type FileHost, TenantMachine } from './replica/tenant-machine.js';
 import { TenantHandler } from './tenant-handler.js';
-import { readinessOf } from './tenant-report.js';
 
 /** What a server gets when its groups keep files. */
 export interface KeptTenants {
   readonly replicas: Replicas;
-  /** Resolves once the member's releases have passed their checks. Rejects with InvalidConfig, or with Shutdown. */
-  readonly accepted: Promise<void>;
-  /** See `MemberTenants`. Call it once the releases are accepted. */
-  readonly whenStable: (signal?: AbortSignal) => Promise<void>;
-  /** Both, for `/readyz`. */
-  readonly readiness: () => ReadinessCheck;
   /** The size of a replica's folder, without a look at its files. Undefined while it is not open. */
   readonly diskBytesOf: (group: number) => number | undefined;
   readonly ownPages: OwnPages;
@@ -34,7 +27,9 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
   const { disk, databases, markFolder } = options;
   const [replicas, stores] = [new Replicas(), extensibleOf(groups)];
   const dispatcher = dispatcherOf(groups);
-  const handler = new TenantHandler(options, replicas, dispatcher);
+  const deploys = deploysOf(groups);
+  for (const [name, { runner }] of databases) deploys.databases.set(name, () => runner.code.release);
+  const handler = new TenantHandler(options, replicas, dispatcher, deploys);
   const host: FileHost = {
     disk,
     bases: replicas.bases,
@@ -53,9 +48,6 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
   stores.addFileHandler(handler);
   return {
     replicas,
-    accepted: handler.accepted,
-    whenStable: async (signal) => await handler.started?.whenStable(signal),
-    readiness: () => readinessOf(handler.started),
     ownPages: async (group, question) => await handler.started?.pages.answerIfHere(group, question),
     diskBytesOf(group) {
       const replica = replicas.find(group);

@@ -6,6 +6,7 @@ import {
   type CallDispatcher,
   type DatabaseHandler,
   type InstanceAddress,
+  type ProgramDeploys,
   type StoredInstance,
   type TenantQueue,
   TenantWork,
@@ -39,31 +40,29 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
   readonly #replicas: Replicas;
   /** The handler of typed machines also runs the timers, effects and messages of tenants. */
   readonly #dispatcher: Pick<CallDispatcher, 'typed'>;
-  readonly #accepted = Promise.withResolvers<void>();
+  readonly #deploys: ProgramDeploys;
   #tenantWork: TenantWork | undefined;
 
-  constructor(options: TenantOptions, replicas: Replicas, dispatcher: Pick<CallDispatcher, 'typed'>) {
+  constructor(
+    options: TenantOptions,
+    replicas: Replicas,
+    dispatcher: Pick<CallDispatcher, 'typed'>,
+    deploys: ProgramDeploys,
+  ) {
     this.#options = options;
     this.#replicas = replicas;
     this.#dispatcher = dispatcher;
-    // The readiness also reports a refusal, so it must not become an unhandled rejection here.
-    this.#accepted.promise.catch(() => undefined);
-  }
-
-  /** See `KeptTenants`. */
-  get accepted(): Promise<void> {
-    return this.#accepted.promise;
+    this.#deploys = deploys;
   }
 
   start(node: ClusterNode, runtime: Runtime): () => void {
     const started = (this.started = new MemberTenants(
       node,
       runtime,
-      { replicas: this.#replicas, work: this.#work },
+      { replicas: this.#replicas, work: this.#work, deploys: this.#deploys.start(node, runtime) },
       this.#options,
     ));
     registerMetrics(started);
-    this.#accepted.resolve(started.checkReleases());
     return () => started.stop();
   }
 
@@ -74,14 +73,6 @@ export class TenantHandler implements DatabaseHandler, FileHandler {
 
   checkKey(key: string | undefined): void {
     checkTenantKey(key);
-  }
-
-  checkMayRun(database: string, group: number): void {
-    this.#tenants.databases.get(database)?.deploys.checkMayRun(group);
-  }
-
-  mayLead(group: number, member: number): boolean {
-    return this.#replicas.find(group)?.barredLeaders.includes(member) !== true;
   }
 
   queueOf({ group, store, address }: StoredInstance): TenantQueue {

@@ -1,27 +1,18 @@
 // What operators see of a member's tenants.
-import { peersOf, type ReadinessCheck } from '@flotilla/cluster/internal';
-import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
-import type { ReleaseState } from './deploys/release-check.js';
+import { leads, reportOfDeploys } from '@flotilla/machine/internal';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { databaseOf, publicKeyOf } from './format/tenant-record.js';
 import type { MemberTenants } from './member-tenants.js';
 import { setsTimers } from './admin/missing-timers.js';
 import type { TenantReplica } from './replica/tenant-replica.js';
 import type { ServedDatabase } from './served-database.js';
-import { leads } from './tenant-member.js';
 
 /** A call that runs for longer is reported (ms). */
 const SLOW_MS = 10_000;
 const REPORTED_MAX = 20;
 /** A larger group takes long to move or to heal, and cannot be split. */
 const ADVISED_GROUP_BYTES = 10 * 2 ** 30;
-const STANDING_DETAILS = {
-  stable: 'its migrations fit the cluster',
-  held: 'its release is held to the groups of the canary, until flotilla release promote',
-  withdrawn: 'its release is withdrawn. Start it with another release, or run flotilla release reinstate',
-};
 
 export function registerMetrics(tenants: MemberTenants): void {
   const metrics = [
@@ -85,8 +76,11 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     count: total(({ directory }, name) => directory.countBelow(name, Infinity)),
     bytes: total(({ directory }, name) => directory.pagesOf(name) * PAGE_BYTES),
     unmigrated: total((replica, name) => unmigratedIn(replica, tenants.databases.get(name))),
-    ...(shownRelease && { release: releaseOf(shownRelease) }),
-    ...(tenants.rollout.record.version > 0 && { rollout: rolloutOf(tenants, led) }),
+    ...reportOfDeploys(
+      tenants.deploys,
+      led.map(({ group }) => group),
+      shownRelease?.member.database,
+    ),
     failedCount: failed.length,
     failed: reasons(failed),
     damagedCount: damaged.length,
@@ -111,58 +105,9 @@ function unmigratedIn({ directory, group }: TenantReplica, database: ServedDatab
     : directory.countWhere(member.database, (schema) => !deploys.has({ schema }, newest));
 }
 
-function rolloutOf(
-  { rollout, member }: MemberTenants,
-  led: readonly TenantReplica[],
-): NonNullable<TenantsReport['rollout']> {
-  const [{ version, withdrawn, canary }, { node }] = [rollout.record, member];
-  const canRun = (group: number, id: number): boolean =>
-    rollout.mayRun(group, id) && (id === node.nodeId || peersOf(node)?.isAlive(id) === true);
-  const blocked = led.filter(({ group }) => !node.groupStatus(group).members.some((id) => canRun(group, id)));
-  return { version, withdrawn, canaryGroups: canary?.groups ?? [], blockedGroups: blocked.map(({ group }) => group) };
-}
-
-function releaseOf({ deploys, operations, member }: ServedDatabase): NonNullable<TenantsReport['release']> {
-  const [{ state, own, mixed, sameBuildIds }, standing] = [deploys, member.rollout.standingOf()];
-  return {
-    state: state.kind === 'trying' ? 'checking' : state.kind,
-    migrations: own.migrations.map(({ name, id }) => name || id),
-    id: shownReleaseId(own.id),
-    ...(own.name !== undefined && { name: own.name }),
-    ...(state.kind === 'refused' && { reason: state.error.message }),
-    ...(standing !== 'stable' && { standing }),
-    ...operations.canaryCounts,
-    ...(mixed && { mixed }),
-    ...(sameBuildIds.length > 0 && { sameBuild: sameBuildIds.map(shownReleaseId) }),
-  };
-}
-
 function largeGroupsAmong(replicas: readonly TenantReplica[]): NonNullable<TenantsReport['largeGroups']> {
   return replicas
     .map(({ group, directory }) => ({ group, bytes: directory.pages * PAGE_BYTES }))
     .filter(({ bytes }) => bytes > ADVISED_GROUP_BYTES)
     .slice(0, REPORTED_MAX);
-}
-
-export function readinessOf(tenants: MemberTenants | undefined): ReadinessCheck {
-  const name = 'release';
-  if (tenants === undefined) return { name, ok: false, detail: detailOf({ kind: 'checking' }) };
-  const waiting = [...tenants.databases].find(([, { releaseState }]) => releaseState.kind !== 'accepted');
-  const standing = tenants.rollout.standingOf();
-  if (waiting === undefined) return { name, ok: standing === 'stable', detail: STANDING_DETAILS[standing] };
-  const [database, { releaseState }] = waiting;
-  return {
-    name,
-    ok: false,
-    detail: (database === DEFAULT_MACHINE ? '' : `${shown(database)}: `) + detailOf(releaseState),
-  };
-}
-
-function detailOf(state: ReleaseState): string {
-  if (state.kind === 'refused') return state.error.message;
-  const doing =
-    state.kind === 'trying'
-      ? 'trying its new migrations on copies of tenants'
-      : 'comparing its migrations with those of the cluster';
-  return state.kind === 'accepted' || state.obstacle === undefined ? doing : `${doing}: ${state.obstacle}`;
 }

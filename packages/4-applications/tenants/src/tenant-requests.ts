@@ -1,8 +1,14 @@
 import { decode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
-import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { CallRequest, QueryRequest } from '@flotilla/kv/internal/endpoint';
-import { SAVED_WORK_BYTES_MAX } from '@flotilla/machine/internal';
+import {
+  type CallOrigin,
+  type Deploys,
+  type MigrationList,
+  type NewerRelease,
+  SAVED_WORK_BYTES_MAX,
+} from '@flotilla/machine/internal';
 import {
   encodeReply,
   failureOutcome,
@@ -12,10 +18,6 @@ import {
   STALE_REPLY,
 } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Batch, type Call, RELEASE_IDS_FROM, STATE_CALL } from '@flotilla/protocol/internal';
-import { type Deploys, needsNewerRelease } from './deploys/deploys.js';
-import { argumentsOf } from './deploys/known-calls.js';
-import type { NewerRelease } from './deploys/release-view.js';
-import type { MigrationList } from './deploys/release.js';
 import { tenantName } from './format/tenant-errors.js';
 import type { AcceptedCall } from './leader/accepted-work.js';
 import { refusalOf, resultOf } from './leader/batches.js';
@@ -42,14 +44,6 @@ export interface RequestParts {
   readonly uploads: Uploads;
 }
 
-/** Who makes a call, and in which group. */
-interface CallOrigin {
-  readonly group: number;
-  /** The id of the calling member's release, if a member makes it. */
-  readonly release: number;
-  readonly newer: NewerRelease | undefined;
-}
-
 /** Takes the calls and queries of one database, which have the form of a typed machine's, to where they are done. */
 export class TenantRequests {
   readonly #member: DatabaseMember;
@@ -72,7 +66,7 @@ export class TenantRequests {
     if (question === undefined && first.name === REMOVAL.name)
       return queues.write(address, { request: endingOnce(request), task: { kind: 'remove' } });
     const newer = deploys.newerFor(batch.version, address.group);
-    if (newer !== undefined) deploys.leaveTo(newer, address.group);
+    if (newer !== undefined) deploys.leaveTo(newer, address.group, first.name);
     const origin = { group: address.group, release: batch.version, newer };
     const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, origin));
     if (refusedAt === 0) return void this.#refuseCall(request, address, first, newer).catch(request.fail);
@@ -129,7 +123,7 @@ export class TenantRequests {
     const [{ operations, deploys }, { node }] = [this.#parts, this.#member];
     operations.checkLeads(group);
     const newest = deploys.newerFor(ANY_VERSION, group);
-    if (newest !== undefined) deploys.leaveTo(newest, group);
+    if (newest !== undefined) deploys.leaveTo(newest, group, calls[0]?.[0].name);
     const newerFor = ([, { sender }]: AcceptedCall): NewerRelease | undefined =>
       newest ?? (sender && deploys.barredFor(group, groupOfInstance(node, sender)));
     const refusedAt = calls.findIndex(
@@ -164,7 +158,7 @@ export class TenantRequests {
     if (request.isStale && version < RELEASE_IDS_FROM && canRun) newer = undefined;
     if (newer?.isBarred === false) {
       operations.checkLeads(address.group);
-      deploys.leaveTo(newer, address.group);
+      deploys.leaveTo(newer, address.group, call.name);
     }
     if (!canRun) return void this.#refuse(address.group, 'queries', call, newer).catch(request.fail);
     operations.checkNotStuck(address.key, call);
@@ -177,12 +171,12 @@ export class TenantRequests {
     this.#parts.queues.read(address, { ...readJobOf(request, call), caller: undefined, needsNoSchema: true });
   }
 
-  #canRun(kind: 'commands' | 'queries', call: Call, { group, release, newer }: CallOrigin): boolean {
+  #canRun(kind: 'commands' | 'queries', call: Call, origin: CallOrigin): boolean {
     // Without arguments, it stands in for a command that its caller has given up. Its failure must be logged.
     if (kind === 'commands' && call.args.length === 0) return true;
-    if (!this.#member.runner.code[kind].includes(call.name)) return false;
-    if (newer?.olderCode === undefined) this.#parts.deploys.noteCall(call.name, argumentsOf(call), release, group);
-    return newer?.olderCode?.obstacleTo(call) === undefined;
+    return (
+      this.#member.runner.code[kind].includes(call.name) && this.#parts.deploys.obstacleTo(call, origin) === undefined
+    );
   }
 
   /** A leader with other code may have applied the command. */
@@ -206,20 +200,11 @@ export class TenantRequests {
     newer: NewerRelease | undefined,
   ): Promise<never> {
     const { code, deploys } = this.#parts;
-    if (newer !== undefined) {
-      deploys.checkStillRuns(newer);
-      // Another leader may have recorded such a call since this member's last read.
-      await deploys.known.refresh().catch((cause: unknown) => {
-        throw notReady('the record of earlier calls cannot be read', { cause });
-      });
-      const obstacle = newer.olderCode?.obstacleTo(call);
-      if (obstacle === undefined && this.#member.runner.code[kind].includes(call.name))
-        throw notReady('this member has just learned of such calls');
-      if (!newer.isBarred) deploys.waitFor(newer, group);
-      if (obstacle !== undefined) throw needsNewerRelease(call, obstacle, newer);
-    }
+    const refusal =
+      newer && (await deploys.refusalOf(call, newer, group, this.#member.runner.code[kind].includes(call.name)));
+    if (refusal !== undefined) throw refusal;
     const others = [...(await code.ofOthers())].flatMap(([id, names]) => (names[kind].includes(call.name) ? [id] : []));
-    code.handOver(group, others);
+    this.#member.handOvers.handOver(group, others);
     const what = kind === 'commands' ? 'command' : 'query';
     if (others.length === 0) throw unknownName(what, call.name);
     throw invalidArgument(

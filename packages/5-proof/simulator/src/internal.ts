@@ -26,7 +26,7 @@ export { kvSubject } from './subjects/kv-subject.js';
 export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
 export { automaticBackupSubject, databaseSubject } from './subjects/database-subject.js';
-export { canarySubject, deploySubject, mistakeSubject } from './subjects/deploy-subject.js';
+export { canarySubject, deploySubject, machineDeploySubject, mistakeSubject } from './subjects/deploy-subject.js';
 export { diskSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';
 export { tenantSubject } from './subjects/tenant-subject.js';

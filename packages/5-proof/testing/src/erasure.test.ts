@@ -86,7 +86,8 @@ test('without a call, a deleted key and a deleted line leave after a week, also 
       await expect(db.get('a', { revision })).rejects.toMatchObject({ code: 'Compacted' });
       const { firstIndex, appliedIndex } = cluster.node('n1').groupStatus(1);
       expect(firstIndex).toBe(appliedIndex + 1);
-      expect((await db.admin.stores(cluster.node('n1').status().addresses[0]!))[0]!.keys).toBe(2);
+      // Two keys are of the instance, and two are the records of the machine's deploys and calls.
+      expect((await db.admin.stores(cluster.node('n1').status().addresses[0]!))[0]!.keys).toBe(4);
     },
     { nodes: 1, config: RARE_TICKS },
     4 * HOUR_MS,

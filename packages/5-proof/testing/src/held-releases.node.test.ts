@@ -79,7 +79,6 @@ test('a held release meets only the tenants of its groups, until it is promoted'
     expect(await cluster.client.releases.hold({ groups: 1 })).toEqual({
       groups: [4],
       withdrawn: [],
-      typedMachines: [],
     });
     await cluster.restart('n1', { machine: bad });
     const canary = await metByBad(cluster, effects);
@@ -169,10 +168,10 @@ test('a typed machine does not take its groups back to a withdrawn majority', as
     const [runtime, config] = [world.createRuntime(), { numGroups: 1 }];
     await using cluster = await LocalCluster.start({ machines: machinesOf(good), runtime, config });
     for (const name of ['n1', 'n2']) await cluster.restart(name, { machines: machinesOf(bad, { again: add }) });
-    const { typedMachines } = await cluster.client.releases.withdraw((await releaseOf(cluster as never, 'n1')).id!);
+    await cluster.client.releases.withdraw((await releaseOf(cluster as never, 'n1')).id!);
     await delay(runtime, 3_000);
     const { term } = cluster.node('n3').groupStatus(1);
-    expect([typedMachines, await cluster.machine('counter').of('a').add()]).toEqual([['counter'], 1]);
+    expect(await cluster.machine('counter').of('a').add()).toBe(1);
     expect(cluster.node('n3').groupStatus(1)).toMatchObject({ role: 'leader', term });
   };
   await world.settle(play());

@@ -19,6 +19,8 @@ export interface LocalClusterOptions<M extends AnyMachine = AnyMachine, All exte
   readonly machine?: M | ByteMachineFactory;
   /** Typed machines and databases by name, as for `replicate`. `machine(name)` reaches their instances. */
   readonly machines?: All;
+  /** A name for the release of these machines, as for `replicate`. */
+  readonly release?: string | undefined;
   /** Called for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
   /** Functions that run in place of the machines' effects with these names. The other effects run as they are. */
@@ -43,6 +45,7 @@ export function checkLocalClusterOptions<M extends AnyMachine>(options: LocalClu
   checkOptionNames(options, [
     'machine',
     'machines',
+    'release',
     'onTimerFailed',
     'openTelemetry',
     'effects',

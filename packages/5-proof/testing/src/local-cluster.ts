@@ -105,7 +105,7 @@ export class LocalCluster<
       await cluster.until('raising the cluster level', () =>
         cluster.#up().every(({ node }) => (node.status().clusterLevel ?? 0) >= level),
       );
-      for (const { serving } of cluster.#nodes.values()) await serving?.tenants?.accepted;
+      for (const { serving } of cluster.#nodes.values()) await serving?.deploys?.accepted;
       for (const name of cluster.#nodes.keys()) cluster.#members.add(name);
       if (typeof options.machine !== 'function') cluster.#client = await cluster.connect();
       return cluster;
@@ -267,7 +267,7 @@ export class LocalCluster<
    */
   restart<Next extends TenantTypes>(
     name: string,
-    options: { readonly machine: Next; readonly machines?: Machines },
+    options: { readonly machine: Next; readonly machines?: Machines; readonly release?: string },
   ): Promise<Tenants<Next>>;
   /**
    * Restarts a node with other code, as in an upgrade; a running node is stopped first. Resolves to the instances as a
@@ -275,17 +275,17 @@ export class LocalCluster<
    */
   restart<Next extends AnyMachine>(
     name: string,
-    options: { readonly machine: Next; readonly machines?: Machines },
+    options: { readonly machine: Next; readonly machines?: Machines; readonly release?: string },
   ): Promise<Instances<Next>>;
   /** Restarts a node with other named machines and databases; a running node is stopped first. */
-  restart(name: string, options: { readonly machines: Machines }): Promise<void>;
+  restart(name: string, options: { readonly machines: Machines; readonly release?: string }): Promise<void>;
   async restart(
     name: string,
-    options?: { readonly machine?: AnyMachine | TenantTypes; readonly machines?: Machines },
+    options?: { readonly machine?: AnyMachine | TenantTypes; readonly machines?: Machines; readonly release?: string },
   ): Promise<object | void> {
     const node = this.#named(name);
     if (options !== undefined) {
-      checkOptionNames(options, ['machine', 'machines']);
+      checkOptionNames(options, ['machine', 'machines', 'release']);
       this.#checkServesClients('machine');
       const { disk, runtime = systemRuntime } = this.#options;
       const machines = await loadCode({ ...options, disk }, runtime, this.#newestCode?.engine);
@@ -296,11 +296,8 @@ export class LocalCluster<
     await this.node(name).whenReady();
     this.#members.add(name);
     // The check needs a group's majority, which a test may bring back only with its next restart.
-    if (options !== undefined) await node.serving?.tenants?.accepted;
-    const [code, { nodeId }] = [node.machine, this.node(name)];
-    const ownNode = (): number => (node.machine === code && node.serving !== undefined ? nodeId : 0);
-    const machine = options?.machine && this.#newestCode?.machines.get(DEFAULT_MACHINE);
-    return isDatabase(machine) ? this.client.machine() : machine && instancesOf(machine, () => this.client, ownNode);
+    if (options !== undefined) await node.serving?.deploys?.accepted;
+    return options?.machine && node.callerOf(DEFAULT_MACHINE, () => this.client);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */

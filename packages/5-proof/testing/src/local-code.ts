@@ -1,11 +1,13 @@
 import type { TenantTypes } from '@flotilla/client';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
+  type CodeFiles,
   databaseMachine,
   isDatabase,
   isMachine,
   type MachinesByName,
   machinesByName,
+  releaseNameOf,
 } from '@flotilla/machine/internal';
 import { holdTimeFor, type Runtime } from '@flotilla/runtime/internal';
 import {
@@ -23,11 +25,16 @@ export interface LocalCode {
   readonly databases: ReadonlyMap<string, LoadedDatabase>;
   /** Set once the cluster has had a database. Its nodes keep files from then on. */
   readonly engine: TemporaryEngine | undefined;
+  /** The option `release`. */
+  readonly name?: string | undefined;
+  /** What a real member would read of each machine's files. By default, the paths of those files stand for them. */
+  readonly files?: ReadonlyMap<string, CodeFiles>;
 }
 
 interface CodeOptions {
   readonly machine?: unknown;
   readonly machines?: unknown;
+  readonly release?: unknown;
   readonly disk?: unknown;
 }
 
@@ -40,7 +47,9 @@ export async function loadCode(options: CodeOptions, runtime: Runtime, engine?: 
   const machine = isModuleOfDatabase(options.machine) ? databaseMachine(options.machine, {}) : options.machine;
   const machines = machinesByName({ machine, machines: options.machines });
   const defined = [...machines].filter(([, each]) => isDatabase(each));
-  if (defined.length === 0) return { machines, databases: new Map(), engine };
+  const ofModule = machine === options.machine ? undefined : (options.machine as { release?: unknown }).release;
+  const name = releaseNameOf(options.release ?? (typeof ofModule === 'string' ? ofModule : undefined));
+  if (defined.length === 0) return { machines, databases: new Map(), engine, name };
   if (options.disk !== undefined)
     throw invalidArgument(
       'disk',
@@ -48,12 +57,12 @@ export async function loadCode(options: CodeOptions, runtime: Runtime, engine?: 
     );
   const loading = loadEngine().then(async (loaded): Promise<LocalCode> => {
     const databases = new Map<string, LoadedDatabase>();
-    for (const [name, each] of defined)
-      databases.set(
-        name,
-        await loaded.loadDatabase(each as object as SqliteDefinition, sourceOfDatabase(each)?.tenantBytesMax),
-      );
-    return { machines, databases, engine: loaded };
+    for (const [database, each] of defined) {
+      const { tenantBytesMax, release, module } = sourceOfDatabase(each) ?? {};
+      const code = each as object as SqliteDefinition;
+      databases.set(database, await loaded.loadDatabase(code, tenantBytesMax, { release, module }));
+    }
+    return { machines, databases, engine: loaded, name };
   });
   return await holdTimeFor(runtime, loading);
 }

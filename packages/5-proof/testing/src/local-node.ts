@@ -1,11 +1,15 @@
+import type { FlotillaClient } from '@flotilla/client';
 import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import { invariant } from '@flotilla/errors';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
-import { storesOfMachines } from '@flotilla/machine/internal';
+import { deploysOf, instancesOf, isDatabase, type ProgramDeploys, storesOfMachines } from '@flotilla/machine/internal';
+import { ANY_VERSION } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { TemporaryFolder, TemporaryMember } from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
+import { ownTenants } from '@flotilla/tenants/internal';
 import { InProcessNode } from './in-process-cluster.js';
 import type { LocalCode } from './local-code.js';
 import type { LocalDisk } from './local-disk.js';
@@ -21,6 +25,7 @@ type Serving = Pick<KvNode, 'node' | 'stop'> &
     readonly gateway?: Gateway;
     readonly machines?: Pick<ReturnType<typeof storesOfMachines>, 'groups' | 'startDueTimers'>;
     readonly tenants?: TemporaryMember | undefined;
+    readonly deploys?: ProgramDeploys;
     readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
   };
 
@@ -46,7 +51,7 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
   }
 
   async #serveMachines(
-    { machines: byName, databases, engine }: LocalCode,
+    { machines: byName, databases, engine, name, files }: LocalCode,
     options: KvNodeOptions & { readonly storage: NodeStorage },
     forMachines: MachineOptions,
   ): Promise<Serving> {
@@ -54,19 +59,42 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
     const client: Gateway['client'] = async (call) => (await opened.promise).client(call);
     const machines = storesOfMachines(byName, { ...forMachines, client });
     const [{ groups, drain }, { runtime = systemRuntime }] = [machines, options];
+    const deploys = deploysOf(groups, { client, name, code: files });
     const folder = engine && (this.#folder ??= engine.createFolder());
-    const parts = { groups, runtime, databases, client, markFolder: () => Promise.resolve() };
+    const parts = { groups, runtime, databases, markFolder: () => Promise.resolve() };
     const tenants = folder && (await engine.startMember(folder, parts));
     const storage =
       folder === undefined ? options.storage : { ...options.storage, machineFolders: folder.machineFolders };
     try {
       const serving = await serveKeys({ ...options, storage, groups });
       opened.resolve(serving.gateway);
-      return { ...serving, drain, machines, tenants, stop: () => serving.stop().finally(() => tenants?.stop()) };
+      return {
+        ...serving,
+        drain,
+        machines,
+        tenants,
+        deploys,
+        stop: () => serving.stop().finally(() => tenants?.stop()),
+      };
     } catch (error) {
       tenants?.stop();
       throw error;
     }
+  }
+
+  /**
+   * The instances or tenants of a machine, as the program of the running node calls them. Once that program is
+   * replaced or down, the calls are those of a page that has stayed open.
+   */
+  callerOf(name: string, client: () => FlotillaClient): object {
+    const [code, own] = [this.machine, this.serving?.deploys?.callerOf(name)];
+    const machine = typeof code === 'object' ? code.machines.get(name) : undefined;
+    invariant(own !== undefined && machine !== undefined, 'only a node that runs a machine calls it');
+    const isUp = (): boolean => this.machine === code && this.serving !== undefined;
+    const member = { node: () => (isUp() ? own.node() : 0), release: () => (isUp() ? own.release() : ANY_VERSION) };
+    if (!isDatabase(machine)) return instancesOf(machine, client, member, name);
+    const names = { commands: Object.keys(machine.commands), queries: Object.keys(machine.queries) };
+    return ownTenants({ name, code: names, client, ...member });
   }
 
   /** The timers of a real runtime cannot be halted, so the node is stopped once it has lost its network and disk. */

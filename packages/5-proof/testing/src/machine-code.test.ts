@@ -80,27 +80,28 @@ test('a member with another machine runs no command of the others, and they run 
   withCluster(v1, async ({ cluster, lead }) => {
     const machine = defineMachine({
       initial,
-      commands: { add: () => 'wrong', clear: (state) => (state.sum = 0) },
+      commands: { clear: (state) => (state.sum = 0) },
       queries: { sum: () => 'wrong' },
     });
     const stranger = await cluster.restart('n3', { machine });
     await lead('n3');
-    await expect(stranger.of().clear()).rejects.toThrow('has no command "clear"');
+    await expect(stranger.of().clear()).rejects.toMatchObject({ code: 'InvalidArgument' });
+    await lead('n3');
     expect([await cluster.of().sum(), await cluster.of().add(1)]).toEqual([0, 1]);
   }));
 
-test('a new command can be called once most members have it', () =>
+test('a new command can be called once a replica has it, and a removed one while a replica has it', () =>
   withCluster(v1, async ({ cluster, lead }) => {
     const machine = defineMachine({
       initial,
-      commands: { ...v1.commands, clear: (state) => (state.sum = 0) },
-      queries,
+      commands: { add, clear: (state) => (state.sum = 0) },
+      queries: {},
     });
     const upgraded = await cluster.restart('n1', { machine });
-    await expect(upgraded.of().clear()).rejects.toThrow('has no command "clear"');
-    await cluster.restart('n2', { machine });
     await lead('n3');
     expect(await upgraded.of().clear()).toBe(0);
+    const page = cluster.client.machine<typeof v1>().of();
+    expect([await page.report(), await page.add(1), await page.sum()]).toEqual([100, 101, 101]);
   }));
 
 test('after all members went back, a migrated instance is refused at once and kept, and the others work', () =>

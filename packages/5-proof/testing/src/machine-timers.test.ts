@@ -150,7 +150,14 @@ test.each<[string, AnyMachine]>([
         expect(await mended.show('a')).toMatchObject({ state: { rung: ['later'] }, timerCount: 0, failedTimers: [] });
         expect([failures, await overdue()]).toEqual([
           [],
-          { overdue: [], outbox: [], differences: [], indexes: [], totals: expect.any(Array) },
+          {
+            overdue: [],
+            outbox: [],
+            differences: [],
+            indexes: [],
+            totals: expect.any(Array),
+            typedMachines: expect.any(Object),
+          },
         ]);
       },
       { nodes: 1, onTimerFailed: (failure) => failures.push(failure) },

@@ -8,6 +8,7 @@ import {
   deploySubject,
   diskSubject,
   kvSubject,
+  machineDeploySubject,
   mistakeSubject,
   searchSubject,
   shopSubject,
@@ -67,6 +68,7 @@ export type SubjectName =
   | 'deploys'
   | 'mistakes'
   | 'canary'
+  | 'machine-deploys'
   | 'databases'
   | 'automatic-backups';
 
@@ -82,6 +84,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   deploys: deploySubject,
   mistakes: mistakeSubject,
   canary: canarySubject,
+  'machine-deploys': machineDeploySubject,
   databases: databaseSubject,
   'automatic-backups': automaticBackupSubject,
 };

@@ -1,3 +1,4 @@
+import type { UnfitLeaders } from '../host/group/leader-wishes.js';
 import type { WriteBudget } from '../host/group/write-budget.js';
 import type { ErasureTarget, MissedReplica } from '../host/erasable.js';
 import { groupNotFound } from '../host/errors.js';
@@ -19,6 +20,8 @@ export interface MemberServices {
   pauseProposals(group: number): ProposalPause;
   /** Undefined unless a peer copies the group from this node. */
   writeBudgetOf(group: number): WriteBudget | undefined;
+  /** Says which nodes should not get the leadership of a group. It holds until the replica here is closed. */
+  noteUnfitLeaders(group: number, unfit: UnfitLeaders): void;
   /** Resolves when a replica has applied all that was committed before the call. It never trusts a read lease. */
   readWithQuorum(group: number, signal: AbortSignal): Promise<void>;
   /**
@@ -64,6 +67,11 @@ class NodeServices implements MemberServices {
 
   serveRequests<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void {
     this.#node.requests.handle(kind, handler);
+  }
+
+  noteUnfitLeaders(group: number, unfit: UnfitLeaders): void {
+    const replica = this.#node.member?.data.groups.set.get(group);
+    if (replica !== undefined) replica.unfit = unfit;
   }
 
   pauseProposals(group: number): ProposalPause {

@@ -15,10 +15,6 @@ export interface RunningAhead {
   readonly wantsShortLog: boolean;
   /** True while its leader does work that another one would have to begin anew. */
   readonly hasLongWork: boolean;
-  /** The nodes that could not serve all of the group now. */
-  readonly unfitLeaders: readonly number[];
-  /** Those of them that an operator keeps from running the group. It must keep a voter that is not among them. */
-  readonly barredLeaders?: readonly number[];
   /** Counts the entries that it has applied to files. A short one may stand for much work. */
   readonly fileEntries: number;
   /** True if its group must not be split, although it has `fork` for the splits from before. */

@@ -31,14 +31,14 @@ interface OwnNames {
   readonly queries: readonly string[];
   readonly node: () => number;
   /** The id of its release, which its calls carry in the place of a version. */
-  readonly release: number;
+  readonly release: () => number;
 }
 
 /** Calls one machine without its code. It asks the members for all that it cannot know. */
 export class ClientCaller implements MachineCaller {
   readonly order: CallOrder;
   readonly version: number = ANY_VERSION;
-  readonly release: number;
+  readonly #release: number;
   readonly #sender: Caller;
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
@@ -49,12 +49,8 @@ export class ClientCaller implements MachineCaller {
    * @param own For a member that knows the names of its own functions. Its stale queries go to its own replica
    * @param release For a server that passes on the call of a member
    */
-  constructor(
-    { sender, runtime, settings, tokenFailure }: CallerParts,
-    own?: OwnNames,
-    release: number = own?.release ?? ANY_VERSION,
-  ) {
-    this.release = release;
+  constructor({ sender, runtime, settings, tokenFailure }: CallerParts, own?: OwnNames, release: number = ANY_VERSION) {
+    this.#release = release;
     this.#own = own;
     for (const name of own?.commands ?? []) this.#kinds.set(name, 'command');
     for (const name of own?.queries ?? []) this.#kinds.set(name, 'query');
@@ -65,6 +61,10 @@ export class ClientCaller implements MachineCaller {
   }
 
   /** A name that is not known yet may be a command's, so its call keeps its place among them. */
+  get release(): number {
+    return this.#own?.release() ?? this.#release;
+  }
+
   async call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     const begun = this.#runtime.now();
     let outcome =

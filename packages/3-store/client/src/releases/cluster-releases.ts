@@ -1,8 +1,8 @@
 import { check, invalidArgument, POSITIVE, record, TEXT } from '@flotilla/errors/internal';
 import {
-  DEPLOY_RECORD_PREFIX,
   DIRECTORY_KEYSPACE,
   NO_ROLLOUT,
+  RECORD_PREFIXES,
   ROLLOUT_KEY,
   type RolloutRecord,
   shownReleaseId,
@@ -24,9 +24,14 @@ const CONFIRMING = { pollMs: 100, mostMs: 5_000 };
 
 /** What this file reads of a member's status. */
 interface ReportedMachines {
-  readonly totals?: readonly { readonly machine: string }[];
-  readonly tenants?: { readonly rollout?: { readonly version: number } };
-  readonly databases?: Readonly<Record<string, { readonly release?: ReportedRelease }>>;
+  readonly tenants?: ReportedDeploys;
+  readonly databases?: Readonly<Record<string, ReportedDeploys>>;
+  readonly typedMachines?: Readonly<Record<string, ReportedDeploys>>;
+}
+
+interface ReportedDeploys {
+  readonly release?: ReportedRelease;
+  readonly rollout?: { readonly version: number };
 }
 
 interface ReportedRelease {
@@ -36,7 +41,7 @@ interface ReportedRelease {
   readonly sameBuild?: readonly string[];
 }
 
-/** What it reads of the record of a database's deploys. */
+/** What it reads of the record of a machine's deploys. */
 interface Deploys {
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
   readonly members: Readonly<Record<number, { readonly release: number; readonly name?: string }>>;
@@ -75,12 +80,11 @@ async function change(parts: ReleaseParts, changed: Change, options: CallOptions
   for (;;) {
     const stored = await client.get(ROLLOUT_KEY, call);
     const deploys = [];
-    for await (const pair of client.scan({ prefix: DEPLOY_RECORD_PREFIX }, call)) deploys.push(pair);
+    for (const { deploys: prefix } of Object.values(RECORD_PREFIXES))
+      for await (const pair of client.scan({ prefix }, call)) deploys.push(pair);
     const reports = await reportsOf(client.admin, options);
-    checkCluster(deploys.length);
-    const releases = deploys.flatMap((pair) =>
-      releasesIn(pair.keyText().slice(DEPLOY_RECORD_PREFIX.length), pair.json(), reports),
-    );
+    if (deploys.length === 0) throw invalidArgument('release', 'this cluster has no typed machine and no database');
+    const releases = deploys.flatMap((pair) => releasesIn(pair.keyText().split('/')[1] ?? '', pair.json(), reports));
     const before = stored?.json<RolloutRecord>() ?? NO_ROLLOUT;
     let next = changed(before, releases);
     if (JSON.stringify(next) !== JSON.stringify(before)) {
@@ -97,7 +101,7 @@ async function change(parts: ReleaseParts, changed: Change, options: CallOptions
       if (!succeeded) continue;
     }
     await untilHeard(parts, next.version, options);
-    return { groups: next.canary?.groups ?? [], withdrawn: next.withdrawn, typedMachines: typedMachinesIn(reports) };
+    return { groups: next.canary?.groups ?? [], withdrawn: next.withdrawn };
   }
 }
 
@@ -107,15 +111,7 @@ async function reportsOf(admin: AdminClient, { signal }: CallOptions): Promise<N
   return answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
 }
 
-function checkCluster(databaseCount: number): void {
-  if (databaseCount === 0)
-    throw invalidArgument(
-      'release',
-      'this cluster has no database, and the releases of typed machines cannot be held or withdrawn',
-    );
-}
-
-function releasesIn(database: string, deploys: Deploys, reports: readonly NodeReport[]): MemberRelease[] {
+function releasesIn(machine: string, deploys: Deploys, reports: readonly NodeReport[]): MemberRelease[] {
   const firstDeploys = new Map(deploys.firstDeploys.map(([id, deploy]) => [shownReleaseId(id), deploy]));
   const ofSilent = Object.entries(deploys.members)
     .filter(([member]) => !reports.some(({ id }) => id === Number(member)))
@@ -127,30 +123,23 @@ function releasesIn(database: string, deploys: Deploys, reports: readonly NodeRe
       sameBuild: [],
     }));
   const ofAnswering = reports.flatMap((report) => {
-    const { id, name, state, sameBuild = [] } = machinesIn(report).databases?.[database]?.release ?? {};
+    const { databases, typedMachines } = machinesIn(report);
+    const { id, name, state, sameBuild = [] } = { ...databases, ...typedMachines }[machine]?.release ?? {};
     return id === undefined ? [] : [{ member: report.id, id, name, isRunning: state === 'accepted', sameBuild }];
   });
-  return [...ofAnswering, ...ofSilent].map((each) => ({ ...each, database, firstDeploy: firstDeploys.get(each.id) }));
+  return [...ofAnswering, ...ofSilent].map((each) => ({ ...each, machine, firstDeploy: firstDeploys.get(each.id) }));
 }
 
-/** A member that has not heard of it by then is starting or cut off, and reads the record before it runs a tenant. */
+/** A member that has not heard of it by then is starting or cut off, and reads the record before it runs a call. */
 async function untilHeard({ client, runtime }: ReleaseParts, version: number, options: CallOptions): Promise<void> {
   const lags = (report: NodeReport): boolean => {
-    const { tenants } = machinesIn(report);
-    return tenants !== undefined && (tenants.rollout?.version ?? 0) < version;
+    const { tenants, typedMachines = {} } = machinesIn(report);
+    const any = tenants ?? Object.values(typedMachines)[0];
+    return any !== undefined && (any.rollout?.version ?? 0) < version;
   };
   const until = runtime.now() + CONFIRMING.mostMs;
   while ((await reportsOf(client.admin, options)).some(lags) && runtime.now() < until)
     await delay(runtime, CONFIRMING.pollMs);
-}
-
-function typedMachinesIn(reports: readonly NodeReport[]): string[] {
-  const names = reports
-    .map(machinesIn)
-    .flatMap(({ totals = [], databases = {} }) =>
-      totals.flatMap(({ machine }) => (Object.hasOwn(databases, machine) ? [] : [machine])),
-    );
-  return [...new Set(names)];
 }
 
 function machinesIn(report: NodeReport): ReportedMachines {

@@ -14,7 +14,7 @@ const members = (letters: string, isOneBuild = false): MemberRelease[] =>
       sameBuild: isOneBuild ? letters.split('') : [],
       firstDeploy: id.charCodeAt(0),
     };
-    return { member: at + 1, database: 'team', id, name: `name of ${id}`, ...facts };
+    return { member: at + 1, machine: 'team', id, name: `name of ${id}`, ...facts };
   });
 
 test.for<[string, boolean, string[]]>([

@@ -4,10 +4,10 @@ import { type RolloutRecord, standingIn } from '@flotilla/protocol/internal';
 
 const WITHDRAWN_MAX = 256;
 
-/** The release of one database on one member. */
+/** The release of one machine on one member. */
 export interface MemberRelease {
   readonly member: number;
-  readonly database: string;
+  readonly machine: string;
   readonly id: string;
   readonly name?: string | undefined;
   /** False if the member does not answer, or if its release has not passed its check. */
@@ -34,8 +34,8 @@ export function withHold(
 
 function stableAmong(record: RolloutRecord, releases: readonly MemberRelease[]): string[] {
   const trusted = releases.filter((each) => standingIn(record, each) === 'stable');
-  const stable = [...new Set(trusted.map(({ database }) => database))].flatMap((database) => {
-    const all = trusted.filter((each) => each.database === database);
+  const stable = [...new Set(trusted.map(({ machine }) => machine))].flatMap((machine) => {
+    const all = trusted.filter((each) => each.machine === machine);
     const running = all.filter(({ isRunning }) => isRunning);
     if (
       running.some(({ id, sameBuild }) => running.some((other) => other.id !== id && !sameBuild.includes(other.id)))
@@ -70,12 +70,14 @@ export function withWithdrawn(
       'release',
       `at most ${WITHDRAWN_MAX} releases can be withdrawn. Reinstate one that is long gone`,
     );
-  const sameBuild = releases.flatMap((each) => (each.id === release ? each.sameBuild : []));
-  const next = { ...record, withdrawn: [...new Set([...record.withdrawn, release, ...sameBuild])] };
+  const next = {
+    ...record,
+    withdrawn: [...new Set([...record.withdrawn, release, ...sameBuildAs(release, releases)])],
+  };
   const canServe = (member: number): boolean =>
     releases.every((each) => each.member !== member || (each.isRunning && standingIn(next, each) === 'stable'));
   if (!releases.some(({ member }) => canServe(member))) {
-    const reason = `no member would be left to serve the tenants without ${shown(release)}`;
+    const reason = `no member would be left to run the calls without ${shown(release)}`;
     throw invalidArgument('release', `${reason}. First start one member with the previous release`);
   }
   return next;
@@ -89,13 +91,21 @@ export function withReinstated(
 ): RolloutRecord {
   // It may have been withdrawn by its name, and be given by its id, or the other way round.
   const running = releases.filter(({ id, name }) => release === id || release === name);
-  const names = new Set([release, ...running.flatMap(({ id, name, sameBuild }) => [id, name, ...sameBuild])]);
+  const names = new Set([release, ...running.flatMap(({ id, name }) => [id, name, ...sameBuildAs(id, releases)])]);
   if (running.length === 0 && !record.withdrawn.includes(release))
     throw invalidArgument(
       'release',
       `${shown(release)} is not withdrawn; these are: ${record.withdrawn.map((each) => shown(each)).join(', ') || 'none'}`,
     );
   return { ...record, withdrawn: record.withdrawn.filter((each) => !names.has(each)) };
+}
+
+/** The other ids of one build. Two programs may share some machines, so all machines of both must agree. */
+function sameBuildAs(id: string, releases: readonly MemberRelease[]): string[] {
+  const names = (one: string, other: string): boolean =>
+    releases.every((each) => each.id !== one || !each.isRunning || each.sameBuild.includes(other));
+  const named = releases.flatMap((each) => (each.id === id ? each.sameBuild : []));
+  return named.filter((other) => names(id, other) && names(other, id));
 }
 
 function namesOf(releases: readonly MemberRelease[]): string {

@@ -6,6 +6,7 @@ import type { FullMember } from '@flotilla/cluster';
 import { expectedGrowth } from '../store/command-execution.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
+import { writesDeployRecord } from './deploy-records.js';
 import { type Exceeded, fits, quotaExceeded } from './growth.js';
 import { HoldAllowance } from './hold-allowance.js';
 import { mayPutHold } from './hold-use.js';
@@ -189,8 +190,10 @@ export class StorageQuota {
       : undefined;
   }
 
-  #exceededFor(group: number, { owner }: Command): Exceeded | undefined {
-    return this.exceeded(group) ?? (owner === undefined ? undefined : this.visitors.exceeded);
+  #exceededFor(group: number, command: Command): Exceeded | undefined {
+    // The release that makes room must be able to pass its check, and a bad one to be withdrawn.
+    if (writesDeployRecord(command)) return undefined;
+    return this.exceeded(group) ?? (command.owner === undefined ? undefined : this.visitors.exceeded);
   }
 
   /**

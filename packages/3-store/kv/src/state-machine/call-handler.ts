@@ -96,6 +96,8 @@ export interface MachinesReport {
   readonly tenants?: TenantsReport;
   /** The same for each database, by name. */
   readonly databases?: Readonly<Record<string, TenantsReport>>;
+  /** For each of its typed machines, by name. */
+  readonly typedMachines?: Readonly<Record<string, DeploysReport>>;
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {
     readonly machine: string;
@@ -103,12 +105,8 @@ export interface MachinesReport {
   }[];
 }
 
-/** What a member knows of its tenants. Each list has the first 20. The key of the tenant without one is null. */
-export interface TenantsReport {
-  /** In the groups that it leads: their number, their size, and how many lack a migration of the newest release. */
-  readonly count: number;
-  readonly bytes: number;
-  readonly unmigrated: number;
+/** What a member knows of the release of one typed machine or database. */
+export interface DeploysReport {
   /** Whether its code has passed its check, and its migrations, by name or by id. */
   readonly release?: {
     readonly state: 'checking' | 'accepted' | 'refused';
@@ -118,7 +116,7 @@ export interface TenantsReport {
     readonly name?: string;
     /** Why it was refused. */
     readonly reason?: string;
-    /** Set if the release of one of the member's databases is held or withdrawn. */
+    /** Set if the member's release is held or withdrawn. */
     readonly standing?: 'held' | 'withdrawn';
     /** During a hold: the calls that this member has run since then, and those that failed. */
     readonly calls?: number;
@@ -128,7 +126,7 @@ export interface TenantsReport {
     /** Only while other members have other releases. */
     readonly mixed?: {
       readonly forMs: number;
-      /** The first files and packages in which they differ, if `module` tells that. */
+      /** The first files and packages in which they differ. */
       readonly files: readonly string[];
       /** Whether they differ only in settings files. */
       readonly isOneBuild: boolean;
@@ -143,6 +141,14 @@ export interface TenantsReport {
     /** The groups that it leads although it may not run them, and that no member which answers could take. */
     readonly blockedGroups: readonly number[];
   };
+}
+
+/** What a member knows of its tenants. Each list has the first 20. The key of the tenant without one is null. */
+export interface TenantsReport extends DeploysReport {
+  /** In the groups that it leads: their number, their size, and how many lack a migration of the newest release. */
+  readonly count: number;
+  readonly bytes: number;
+  readonly unmigrated: number;
   /** Those for which a migration has failed on this member. */
   readonly failedCount: number;
   readonly failed: readonly { readonly key: string | null; readonly reason: string }[];

@@ -91,6 +91,13 @@ export interface StoredOutboxItem extends OutboxItem {
   readonly argumentsTaken?: number | undefined;
   readonly takenByDone?: number;
   readonly takenByFailed?: number;
+  /**
+   * The first deploy of the release that has ordered the work, as the machine of its function counts deploys. Code that
+   * may lack something of that release runs the work only if it knows such calls.
+   */
+  readonly deploy?: number | undefined;
+  /** The same for the `failed` of a message, as its sender's machine counts. */
+  readonly senderDeploy?: number | undefined;
   /** See `Call.trace`. */
   readonly trace?: string | undefined;
 }
@@ -141,6 +148,8 @@ const PRIVATE_FIELDS = [
   'argumentsTaken',
   'takenByDone',
   'takenByFailed',
+  'deploy',
+  'senderDeploy',
   'trace',
 ] as const;
 

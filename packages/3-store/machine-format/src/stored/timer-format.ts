@@ -1,5 +1,5 @@
 // A timer is one key of its instance. Its id sorts by the time, and then by the order in which the timers were set.
-import { blob, decode, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, decode, flag, struct, trailing, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { type Call, encodeWith } from '@flotilla/protocol/internal';
 import { decodeValue } from '../values/value-codec.js';
@@ -18,9 +18,16 @@ export interface ScheduledCommand {
 const TIME_DIGITS = 11;
 const NUMBER_DIGITS = 9;
 
-const TIMER = /* @__PURE__ */ struct<Omit<Call, 'trace'>>({
+/** The value of a timer's key. */
+export interface TimerCommand extends Call {
+  /** Whether an operator lets it run on any release. Its id must stay for `cancel`, and so still notes the deploy. */
+  readonly isForced?: boolean | undefined;
+}
+
+const TIMER = /* @__PURE__ */ struct<Omit<TimerCommand, 'trace'>>({
   name: /* @__PURE__ */ utf8(),
   args: /* @__PURE__ */ blob(),
+  isForced: /* @__PURE__ */ trailing(flag),
 });
 const NOT_A_TIMER = /* @__PURE__ */ malformed('a timer');
 
@@ -37,13 +44,15 @@ export interface TimerNotes {
   readonly version?: number | undefined;
   /** See `StoredOutboxItem.argumentsTaken`. */
   readonly argumentsTaken?: number | undefined;
+  /** See `StoredOutboxItem.deploy`. */
+  readonly deploy?: number | undefined;
   readonly work?: EndedWork;
 }
 
 export function timerIdOf(atMs: number, number: number, notes: TimerNotes = {}): string {
-  const { version, argumentsTaken = 0, work } = notes;
+  const { version, argumentsTaken = 0, deploy, work } = notes;
   const order = `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
-  const id = argumentsTaken > 0 ? `${order}.${argumentsTaken}` : order;
+  const id = order + (argumentsTaken > 0 ? `.${argumentsTaken}` : '') + (deploy === undefined ? '' : `_${deploy}`);
   if (work !== undefined) return `${id}-${version ?? 0}-${work.id}${work.resultLost ? '-lost' : ''}`;
   return version === undefined ? id : `${id}-${version}`;
 }
@@ -64,18 +73,24 @@ export function workOfTimer(timerId: string): EndedWork | undefined {
   return id === undefined ? undefined : { id, resultLost: lost !== undefined };
 }
 
+/** See `TimerNotes`. */
+export function deployOfTimer(id: string): number | undefined {
+  return Number(/_(\d+)/.exec(id)?.[1]) || undefined;
+}
+
 /** In ms since 1970. */
 export function timeOfTimer(id: string): number {
   return Number.parseInt(id, 36) || 0;
 }
 
-export function encodeTimer(call: Call): Uint8Array {
+export function encodeTimer(call: TimerCommand): Uint8Array {
   return encodeWith((writer) => TIMER.write(writer, call), undefined);
 }
 
 /** @throws {FlotillaError} MalformedFrame */
-export function decodeTimer(bytes: Uint8Array): Call {
-  return decode(TIMER, bytes, NOT_A_TIMER);
+export function decodeTimer(bytes: Uint8Array): TimerCommand {
+  const { isForced, ...call } = decode(TIMER, bytes, NOT_A_TIMER);
+  return isForced === true ? { ...call, isForced } : call;
 }
 
 /** A timer as users see it. @throws {FlotillaError} MalformedFrame */

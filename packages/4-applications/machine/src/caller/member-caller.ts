@@ -32,6 +32,16 @@ const STATE_KEYS_END = '/t';
 
 type DecoderOf = (headKey: string) => StateDecoder;
 
+/** The member whose program makes the calls. */
+export interface CallingMember {
+  /** The node that serves local queries; 0 for any. */
+  readonly node: () => number;
+  /** The id of its release, which its commands carry in the place of a version. */
+  readonly release?: () => number;
+  /** False until the other members know that release. Its queries then run here. */
+  readonly isKnown?: () => boolean;
+}
+
 /**
  * Calls one machine with its code at hand. Commands run in the version that the members use, as those of clients do.
  * Queries and followers use the code for a migrated copy of the state.
@@ -43,17 +53,20 @@ export class MemberCaller implements MachineCaller {
   readonly #code: MachineCode;
   readonly #parts: CallerParts;
   readonly #decoderOf: DecoderOf;
-  readonly #localNode: () => number;
+  readonly #member: CallingMember;
 
-  /** @param localNode The node that serves local queries; 0 for any */
-  constructor(machine: AnyMachine, parts: CallerParts, decoderOf: DecoderOf, localNode: () => number) {
+  constructor(machine: AnyMachine, parts: CallerParts, decoderOf: DecoderOf, member: CallingMember) {
     this.#machine = machine;
     this.version = machine.version;
     this.#code = new MachineCode(machine);
     this.#parts = parts;
     this.#decoderOf = decoderOf;
-    this.#localNode = localNode;
+    this.#member = member;
     this.order = new CallOrder(parts.runtime, parts.settings);
+  }
+
+  get release(): number {
+    return this.#member.release?.() ?? ANY_VERSION;
   }
 
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
@@ -68,9 +81,10 @@ export class MemberCaller implements MachineCaller {
 
   async query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     const { version } = this;
-    const reply = await this.#send('query', headKey, { version, calls: [call] }, options);
-    if (reply.kind === 'bare') return reply.outcome;
-    // The serving member lacks this query.
+    const isSent = this.#member.isKnown?.() !== false;
+    const reply = isSent ? await this.#send('query', headKey, { version, calls: [call] }, options) : undefined;
+    if (reply?.kind === 'bare') return reply.outcome;
+    // The serving member lacks this query, or may have older code for it.
     const { client, runtime } = this.#parts;
     const state = await this.#decoderOf(headKey)(await fetchPairs(client, stateKeysOf(headKey), options));
     const key = instanceOfHead(utf8Encode(headKey))?.key;
@@ -79,14 +93,14 @@ export class MemberCaller implements MachineCaller {
   }
 
   readonly #sendCommands: Send = async (headKey, calls, options) => {
-    const reply = await this.#send('call', headKey, { version: ANY_VERSION, calls }, options);
+    const reply = await this.#send('call', headKey, { version: this.release, calls }, options);
     return reply.kind === 'outcomes' ? reply.outcomes : [];
   };
 
   #send(kind: 'call' | 'query', headKey: string, batch: Batch, options: InstanceOptions): Promise<Reply> {
     const { name } = batch.calls[0] as Call;
     const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(batch.calls) });
-    const request = { kind, headKey, name, body: encodeBatch(batch), standIn, near: this.#localNode() };
+    const request = { kind, headKey, name, body: encodeBatch(batch), standIn, near: this.#member.node() };
     return sendCalls(this.#parts.sender, request, options);
   }
 
@@ -120,7 +134,7 @@ export class MemberCaller implements MachineCaller {
 
   ownIndex(name: string): OwnIndex | undefined {
     const newest = this.#code.newestIndexes.find((index) => index.name === name);
-    return newest && { asker: { node: this.#localNode(), text: newest.signature, declared: newest.declared } };
+    return newest && { asker: { node: this.#member.node(), text: newest.signature, declared: newest.declared } };
   }
 }
 

@@ -8,7 +8,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../machine-types.js';
 import { runContext } from '../instance/run-context.js';
-import { isItemId, messageOf } from '../outbox/outgoing.js';
+import { isItemId } from '../outbox/outgoing.js';
 
 type Method = 'schedule' | 'cancel' | 'effect' | 'send' | 'remove';
 type Methods = Record<Method, (...args: unknown[]) => unknown>;
@@ -23,24 +23,14 @@ export interface Action {
   readonly id: string;
 }
 
-/** The command that a timer or a message will run. `machine` is undefined for a timer. */
-export function orderedBy({
-  method,
-  args,
-}: Action): { readonly machine?: string; readonly name: string; readonly args: readonly unknown[] } | undefined {
-  if (method !== 'schedule' && method !== 'send') return undefined;
-  const given = decodeValue(args) as unknown[];
-  if (method === 'schedule') return { name: given[1] as string, args: given.slice(2) };
-  const message = messageOf(given);
-  return { machine: message.receiver.machine, name: message.command, args: message.args };
-}
-
 /** What the commands of one batch know about the timers and effects of their tenant. */
 export interface WorkFacts {
   /** In ms since 1970. */
   readonly nowMs: number;
   /** See `Head`. */
   readonly timersSet: number;
+  /** What new timers note. See `StoredOutboxItem.deploy`. */
+  readonly deploy?: number | undefined;
   /** The names of the database's effects. */
   readonly effects: readonly string[];
   /** Whether the timer or the effect with an id waits. */
@@ -185,12 +175,17 @@ export class ActionRecorder implements RecordedActions {
     const effects = Object.fromEntries(this.#facts.effects.map((name) => [name, NOTHING]));
     const { context } = runContext(
       {
+        machine: '',
         key: undefined,
         caller: undefined,
         now,
         random: () => 0,
         timers: { timers: 0, timersSet: this.#timersSet, timerOf: NOTHING },
-        post: { newId: () => toHex(this.#runtime.randomBytes(ID_BYTES)), checkReceiver: NOTHING },
+        post: {
+          newId: () => toHex(this.#runtime.randomBytes(ID_BYTES)),
+          checkReceiver: NOTHING,
+          ordered: () => this.#facts.deploy,
+        },
       },
       { commands: this.#commands, effects, version: 1 },
     );

@@ -1,5 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type InstanceState, isReturned, settle, takenByTimer } from '@flotilla/machine-format/internal';
+import {
+  deployOfTimer,
+  type InstanceState,
+  isReturned,
+  settle,
+  takenByTimer,
+  type TimerNotes,
+} from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { AnyMachine } from '../machine-types.js';
 import { NO_VALUES, type IndexValues } from '../indexes/index-code.js';
@@ -78,8 +85,8 @@ export class ReplayedCode implements CommandCode {
     let id = '';
     const now = timeOfCommand(this.#batch.nowMs, circumstances.dueTimer);
     const post = { ...circumstances.post, newId: () => id };
-    const takenByNextTimer = (): number => takenByTimer(id);
-    const { context, actions: done } = runContext({ ...circumstances, now, post, takenByNextTimer }, this.#machine);
+    const notesOfNextTimer = (): TimerNotes => ({ argumentsTaken: takenByTimer(id), deploy: deployOfTimer(id) });
+    const { context, actions: done } = runContext({ ...circumstances, now, post, notesOfNextTimer }, this.#machine);
     for (const action of actions) {
       ({ id } = action);
       carryOut(action, context);

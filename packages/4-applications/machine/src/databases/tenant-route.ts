@@ -18,10 +18,6 @@ export interface TenantQueue {
 export interface TenantRoute {
   /** @throws {FlotillaError} LimitExceeded if no tenant can have the key */
   checkKey(key: string | undefined): void;
-  /** @throws {FlotillaError} NotReady if the release of this member's database must not run in the group */
-  checkMayRun(database: string, group: number): void;
-  /** False if the release of that member is withdrawn, or held to other groups. */
-  mayLead(group: number, member: number): boolean;
   /** @throws {FlotillaError} NotReady */
   queueOf(tenant: StoredInstance): TenantQueue;
 }

@@ -15,6 +15,8 @@ import {
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call } from '@flotilla/protocol/internal';
+import type { OrderedWork } from '../deploys/waiting-work.js';
+import type { NeededCommand } from '../instance/machine-code.js';
 import type { AnyMachine } from '../machine-types.js';
 import { timeAfter } from '../instance/instance-time.js';
 import { PendingChanges } from '../instance/pending-changes.js';
@@ -29,7 +31,7 @@ import { EFFECT_PREFIX, isItemId } from '../outbox/outgoing.js';
 import { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import { retryOrDropOf } from '../outbox/retry-or-drop.js';
 import type { RunKind } from '../replica/run-meter.js';
-import { neededBy, suffixesOfKeptTimer } from '../timers/kept-timers.js';
+import { neededBy, orderedTimer, suffixesOfKeptTimer } from '../timers/kept-timers.js';
 import { setAside } from '../timers/set-aside.js';
 import { storedTimers } from '../timers/timer-index.js';
 import type { FailedTimerWork, TimersRun } from '../timers/timer-keeper.js';
@@ -96,6 +98,7 @@ export class TenantWork {
         runner: parts.runner,
         checkReceiver: (...message) => parts.machines.checkReceiver(...message),
         parametersOf: (...command) => parts.machines.parametersOf(...command),
+        ordered: (...work) => parts.machines.ordered(...work),
       },
     });
     this.#lastId = firstId + FIRST_HEAD.id;
@@ -124,6 +127,7 @@ export class TenantWork {
     return {
       nowMs,
       timersSet: nextTimerNumber(head, nowMs),
+      deploy: this.#parts.machines.deploysOf(database)?.orderingDeploy,
       effects: Object.keys(this.#machines.get(database)?.effects ?? {}),
       waiting: NOTHING_WAITS,
       knowsAll: false,
@@ -183,14 +187,20 @@ export class TenantWork {
     });
   }
 
-  /** What this member's code lacks for a timer; undefined if nothing. */
+  /** What this member's code lacks for a timer; undefined if nothing. @throws {FlotillaError} NotReady */
   missingForTimer(database: string, [id, call]: readonly [string, Call]): string | undefined {
-    return this.#parts.machines.codeOf(database)?.missingFor(FIRST_HEAD.version, neededBy(id, call));
+    return this.#missingFor(database, neededBy(id, call), orderedTimer(id, call));
   }
 
   /** The same for a message. */
-  missingForMessage(database: string, { item: { name, argumentsTaken } }: Message): string | undefined {
-    return this.#parts.machines.codeOf(database)?.missingFor(FIRST_HEAD.version, { name, argumentsTaken });
+  missingForMessage(database: string, { item: { name, argumentsTaken, deploy }, call }: Message): string | undefined {
+    return this.#missingFor(database, { name, argumentsTaken }, { ...call, deploy });
+  }
+
+  #missingFor(database: string, needed: NeededCommand, ordered: OrderedWork): string | undefined {
+    const { machines } = this.#parts;
+    const missing = machines.codeOf(database)?.missingFor(FIRST_HEAD.version, needed);
+    return missing ?? machines.obstacleToWork(database, ordered);
   }
 
   /** Sets the first timers aside, for as long as they have one command, and this member's code cannot take them. */
@@ -255,7 +265,6 @@ export class TenantWork {
       changes,
       replayed: code.counted,
       cancelledAfterRun: batch.cancelledAfterRun,
-      choice: { checkCommand: () => undefined },
       version: FIRST_HEAD.version,
       quotaRefusal: growthRefusal(groups.quota, group, false),
       waiting: outboxCount(group, address),

@@ -115,6 +115,11 @@ export class MachineCode {
     return Object.hasOwn(this.#versions[version - this.oldestVersion]?.machine[kind] ?? {}, name);
   }
 
+  /** Undefined if the version lacks it. */
+  commandIn(version: number, name: string): object | undefined {
+    return this.has('commands', version, name) ? this.#function('commands', version, name) : undefined;
+  }
+
   /** Whether an effect that a version has ordered runs other code than that of the newest. */
   needsEarlierVersion(effect: string, orderedIn: number): boolean {
     const codes = this.#versions

@@ -20,6 +20,13 @@ export function parametersInText(text: string): number {
   return parameterListOf(text, tokensOf(text))?.length ?? Infinity;
 }
 
+/** The text of a function without its comments, which Node keeps and Deno drops. */
+export function withoutComments(text: string): string {
+  return tokensOf(text)
+    .map(({ value }) => value)
+    .join(' ');
+}
+
 export function countsInText(text: string): ParameterCounts {
   const tokens = tokensOf(text);
   const list = parameterListOf(text, tokens);

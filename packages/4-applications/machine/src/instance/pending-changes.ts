@@ -9,6 +9,7 @@ import {
   sizeOf,
   SMALL_BYTES_MAX,
   STATE_LIMIT,
+  type TimerCommand,
   type TimerNotes,
 } from '@flotilla/machine-format/internal';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
@@ -153,7 +154,7 @@ export class PendingChanges {
   }
 
   /** Lets a kept timer wait again. It has its old id, which the state may have stored. */
-  putTimerBack(id: string, call: Call): void {
+  putTimerBack(id: string, call: TimerCommand): void {
     const changes = new TimerChanges(this.timers);
     changes.add(id, call);
     this.#changeTimers(changes);

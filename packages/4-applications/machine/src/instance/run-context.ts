@@ -1,5 +1,5 @@
 import { badArgument } from '@flotilla/errors/internal';
-import { kindOf, storedCallOf, workOfTimer } from '@flotilla/machine-format/internal';
+import { kindOf, storedCallOf, type TimerNotes, workOfTimer } from '@flotilla/machine-format/internal';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../machine-types.js';
 import { Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
@@ -14,7 +14,7 @@ export interface Circumstances extends Pick<CommandContext, 'key' | 'caller' | '
   /** The id of the timer for which the command runs. */
   readonly dueTimer?: string | undefined;
   /** Set if the command has run before: what the id of its next timer noted then. */
-  readonly takenByNextTimer?: () => number;
+  readonly notesOfNextTimer?: () => Pick<TimerNotes, 'argumentsTaken' | 'deploy'>;
   /** Whether its patch may have an `APPEND`. */
   readonly mayAppend?: boolean;
 }
@@ -67,11 +67,13 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        const taken =
-          circumstances.takenByNextTimer?.() ??
-          argumentsTaken(parametersOfCommand(commands[command] as object).read, args);
         const atMs = Math.max(now, msOf(at, now));
-        return changes.set(atMs, storedCallOf(command, args), { version, argumentsTaken: taken });
+        const call = storedCallOf(command, args);
+        const notes = {
+          argumentsTaken: argumentsTaken(parametersOfCommand(commands[command] as object).read, args),
+          deploy: args.length === 0 ? undefined : circumstances.post.ordered?.(circumstances.machine, call),
+        };
+        return changes.set(atMs, call, { version, ...notes, ...circumstances.notesOfNextTimer?.() });
       }),
     cancel: (id) =>
       changeTimers((changes) => {

@@ -28,7 +28,6 @@ import { type Batch, type Call, toOneByteString } from '@flotilla/protocol/inter
 import type { Post } from '../outbox/outgoing.js';
 import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
-import type { CodeChoice } from '../replica/code-choice.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { itemOfTimer, neededBy } from '../timers/kept-timers.js';
@@ -88,7 +87,10 @@ export interface Plan {
   readonly outbox: ProposedOutbox;
   /** The version in which they run. */
   readonly version: number;
-  readonly choice: Pick<CodeChoice, 'checkCommand'>;
+  /** Set if the calls need other code. The refusal goes through the log, since another leader may have run them. */
+  readonly refusal?: Error | undefined;
+  /** Why a timer or a message must wait for the code of another release, by its id. */
+  readonly obstacles?: ReadonlyMap<string, string | undefined> | undefined;
   /** The error for a command that makes its instance grow, while the quota is full. */
   readonly quotaRefusal: FlotillaError | undefined;
   /** The committed effects and messages of the instance that have not ended. */
@@ -148,14 +150,14 @@ export class BatchRunner {
   }
 
   #outcome(plan: Plan, batch: Batch, call: Call): Uint8Array {
-    const { address, changes, version, choice } = plan;
+    const { address, changes, version, refusal } = plan;
     const span = this.#tracing.start('command', address, call);
     const begun = this.#runtime.now();
     let outcome: Uint8Array;
     try {
       const argumentsVersion = batch.attempt && plan.outbox.requireAttempt(batch.attempt);
       const circumstances = this.#circumstances(plan, { caller: batch.caller, argumentsVersion }, span.trace);
-      choice.checkCommand(version, call.name);
+      if (refusal !== undefined) throw refusal;
       const run = span.run(() => plan.code.command(changes.state, version, call, circumstances));
       if (run.indexFailure !== undefined) throwFailure(run.indexFailure);
       checkOutbox(plan, run);
@@ -189,7 +191,7 @@ export class BatchRunner {
       if (at > 0 && (this.#mustEnd(plan, begun, 0) || isUnknown || outbox.keptBytes >= BATCH_BYTES)) break;
       // An earlier timer may have cancelled it, or the instance may be gone.
       const isWanted = changes.timers.timerOf(id) !== undefined && changes.state.current.version > 0;
-      const missing = isWanted ? code.missingFor(version, neededBy(id, call)) : undefined;
+      const missing = isWanted ? (code.missingFor(version, neededBy(id, call)) ?? plan.obstacles?.get(id)) : undefined;
       if (missing !== undefined) {
         failedWork.push(setAside(outbox, id, call, missing, this.#clock.nowMs()));
         continue;
@@ -233,7 +235,9 @@ export class BatchRunner {
     const thrown = new Map<StoredOutboxItem, unknown>();
     for (const [at, { item, call, sender, freedBytes, receipt }] of messages.entries()) {
       if (at > 0 && (this.#mustEnd(plan, begun, 0) || !code.has('commands', version, call.name))) break;
-      const missing = code.missingFor(version, { name: call.name, argumentsTaken: item.argumentsTaken });
+      const missing =
+        code.missingFor(version, { name: call.name, argumentsTaken: item.argumentsTaken }) ??
+        plan.obstacles?.get(item.id);
       if (missing !== undefined) return { refusals, thrown, wait: { for: 'code', reason: missing } };
       let refusal: Failure | undefined;
       try {
@@ -308,6 +312,7 @@ export class BatchRunner {
     );
     const { timers } = changes;
     return {
+      machine: address.machine,
       key: address.userKey,
       now,
       caller,

@@ -5,6 +5,15 @@ import type { MemberCode } from '../replica/member-code.js';
 
 type MayLead = (group: number, member: number) => boolean;
 
+export function leads(node: ClusterNode, group: number): boolean {
+  try {
+    return node.groupStatus(group).role === 'leader';
+  } catch {
+    // The node has failed, or the replica is just being opened or dropped.
+    return false;
+  }
+}
+
 /** Moves the leadership of a group to where a command can take effect. */
 export class Leadership {
   readonly #node: ClusterNode;
@@ -21,12 +30,7 @@ export class Leadership {
   }
 
   leads(group: number): boolean {
-    try {
-      return this.#node.groupStatus(group).role === 'leader';
-    } catch {
-      // The node has failed, or the replica is just being opened or dropped.
-      return false;
-    }
+    return leads(this.#node, group);
   }
 
   /** Leaves out the members whose release is held or withdrawn, which would hand the group back. */

@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes/internal';
-import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
 import {
@@ -13,6 +13,7 @@ import {
   type Steps,
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
+import { type AcceptedWork, refusalIn } from '../deploys/admission.js';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import type { BuildStep } from '../indexes/index-builds.js';
 import type { IndexPlan } from '../indexes/index-plan.js';
@@ -28,6 +29,7 @@ import type { CodeChoice } from '../replica/code-choice.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
+import { orderedTimer } from '../timers/kept-timers.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
 import { BatchRunner, type Message, type MessagesRun, type Plan, type RunnerParts } from './batch-runner.js';
@@ -69,6 +71,7 @@ export class Proposer {
         runner: parts.runner,
         checkReceiver: (...message) => parts.machines.checkReceiver(...message),
         parametersOf: (...command) => parts.machines.parametersOf(...command),
+        ordered: (...work) => parts.machines.ordered(...work),
       },
     });
     this.#entries = new EntryProposals(parts);
@@ -85,7 +88,7 @@ export class Proposer {
     // The group refuses this proposal, and names its leader.
     if (!request.isLeader()) return skip();
     const store = request.store();
-    const run = this.#withoutCode(address, batch) ?? this.#commands(group, store, address, batch);
+    const run = this.#withoutCode(address, batch) ?? (yield* this.#commands(group, store, address, batch));
     // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
     if (session !== undefined && this.#recent.isRepeat(session)) return skip();
     yield* this.#entries.forRequest(request, store, address, run, forCaller);
@@ -120,7 +123,7 @@ export class Proposer {
   };
 
   /** @throws {FlotillaError} NotReady if another member should run them, and as `MachineTable.require` does */
-  #commands(group: number, store: KvStore, address: InstanceAddress, batch: Batch): Change<Reply> {
+  *#commands(group: number, store: KvStore, address: InstanceAddress, batch: Batch): Steps<Change<Reply>> {
     const { machines, members, leadership } = this.#parts;
     const code = machines.require(group, store, address);
     const choice = members.choice(address.machine);
@@ -128,14 +131,20 @@ export class Proposer {
     if (batch.question === 'kind' && !choice.isCommand(name) && !code.has('commands', choice.version, name))
       throw invalidArgument('name', 'not a command');
     leadership.handOverTo(group, choice.betterMembers(name));
-    const planFor = (pipeline: Pipeline): Plan => this.#plan(group, pipeline, { code, choice }, batch.caller);
+    const admission = choice.isStranger ? undefined : machines.callsOf(address.machine)?.commands(group, batch, choice);
+    const refusal = choice.isStranger ? otherMachine(name) : yield* refusalIn(admission);
+    const admitted = { ...batch, calls: batch.calls.slice(0, Math.max(1, admission?.count ?? Infinity)) };
+    const planFor = (pipeline: Pipeline): Plan => ({
+      ...this.#plan(group, pipeline, { code, choice }, batch.caller),
+      refusal,
+    });
     const runner = this.#runner;
     return function* (pipeline) {
       if (batch.attempt !== undefined && isHeld(store, address.stored)) throw heldByImport();
       const plan = planFor(pipeline);
       if (batch.attempt !== undefined && plan.outbox.interruptIfImported(batch.attempt))
         return [plan.changes, STALE_REPLY];
-      return [plan.changes, yield* runner.run(plan, batch)];
+      return [plan.changes, yield* runner.run(plan, admitted)];
     };
   }
 
@@ -153,7 +162,6 @@ export class Proposer {
       mayAppend: true,
       address,
       code,
-      choice,
       outbox,
       changes: outbox.changes,
       version: Math.max(choice.version, state.current.version),
@@ -172,25 +180,37 @@ export class Proposer {
   *#runTimers(group: number, pipeline: Pipeline, untilMs: number): ReturnType<OwnChange<TimersRun>> {
     const { clock } = this.#parts;
     const { store, address } = pipeline;
-    const due = dueTimers(store, address.stored, untilMs);
-    const [first] = due.values();
-    const plan = this.#planForAccepted(group, pipeline, first);
-    const run = yield* this.#runner.runTimers(plan, due);
+    const due = [...dueTimers(store, address.stored, untilMs)];
+    const all = due.map(([id, call]) => ({ id, call, ordered: orderedTimer(id, call) }));
+    const { plan, count } = yield* this.#planForAccepted(group, pipeline, all);
+    const run = yield* this.#runner.runTimers(plan, new Map(due.slice(0, count)));
     const { changes } = plan;
     plan.outbox.noteFailedTimers(run.failures, clock.nowMs());
     return [changes.timerChanges && changes, run];
   }
 
-  /** The plan for timers or messages. @throws {FlotillaError} NotReady if another member should run the first */
-  #planForAccepted(group: number, pipeline: Pipeline, first: Call | undefined): Plan {
+  /**
+   * The plan for the first timers or messages, and their number.
+   *
+   * @throws {FlotillaError} NotReady if another member should run the first; InvalidArgument if it needs a newer release
+   */
+  *#planForAccepted(
+    group: number,
+    pipeline: Pipeline,
+    work: readonly AcceptedWork[],
+  ): Steps<{ plan: Plan; count: number }> {
     const { machines, members, leadership } = this.#parts;
-    const code = machines.require(group, pipeline.store, pipeline.address);
-    const choice = members.choice(pipeline.address.machine);
+    const { store, address } = pipeline;
+    const [code, choice] = [machines.require(group, store, address), members.choice(address.machine)];
     const better =
-      first === undefined ? [] : leadership.possibleLeaders(group, choice.betterMembersForTimer(first.name));
+      work[0] === undefined ? [] : leadership.possibleLeaders(group, choice.betterMembers(work[0].call.name));
     leadership.handOverTo(group, better);
     if (better.length > 0) throw notReady('the members that have the command of a timer or a message are down');
-    return this.#plan(group, pipeline, { code, choice });
+    const admission = machines.callsOf(address.machine)?.acceptedWork(group, work, choice);
+    const refusal = yield* refusalIn(admission);
+    if (refusal !== undefined) throw refusal;
+    const plan = { ...this.#plan(group, pipeline, { code, choice }), obstacles: admission?.obstacles };
+    return { plan, count: Math.max(1, admission?.count ?? Infinity) };
   }
 
   /** Runs the first of some messages. Resolves once that is applied. @param beforeLog Ends right before the proposal */
@@ -207,8 +227,14 @@ export class Proposer {
   }
 
   *#runMessages(group: number, pipeline: Pipeline, messages: readonly Message[]): ReturnType<OwnChange<MessagesRun>> {
-    const plan = this.#planForAccepted(group, pipeline, messages[0]?.call);
-    const run = yield* this.#runner.runMessages(plan, messages);
+    const all = messages.map(({ item: { id, deploy }, call }) => ({
+      id,
+      call,
+      ordered: { ...call, deploy },
+      isMessage: true,
+    }));
+    const { plan, count } = yield* this.#planForAccepted(group, pipeline, all);
+    const run = yield* this.#runner.runMessages(plan, messages.slice(0, count));
     return [run.refusals.length > 0 ? plan.changes : undefined, run];
   }
 
@@ -308,6 +334,11 @@ export class Proposer {
     // The marks of a build are few, so a full quota does not hold them up.
     if (!(await this.#entries.log(group, operationOf(address, entry, 0)))) throw notReady('the group was split');
   }
+}
+
+function otherMachine(command: string): Error {
+  const reason = `most members run another machine, which has no command ${shown(command)}; start all members with one`;
+  return invalidArgument('name', reason, { message: `${reason}. Nothing was changed` });
 }
 
 /** Removes an instance, which needs none of its code. */

@@ -1,11 +1,14 @@
 import { type ClusterNode, type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import { ANY_VERSION } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { TenantRoute } from '../databases/tenant-route.js';
+import { versionsOf } from '../define-machine.js';
+import type { MemberDeploys } from '../deploys/member-deploys.js';
 import { isHeld } from '../instance/import-hold.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
+import type { AnyMachine } from '../machine-types.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { MemberCode } from '../replica/member-code.js';
@@ -15,6 +18,7 @@ import { type Effect, type EffectCode, eventFieldsOf } from './effect-code.js';
 import { interrupted, NO_RUNNER } from './effect-item.js';
 import type { RunnerStatus } from './effect-requests.js';
 import { EffectSlots } from './effect-slots.js';
+import { effectAmong } from './effect-version.js';
 import type { WorkQueue } from './outbox-index.js';
 import { type Pause, type Turn, valueAt } from './outbox-keeper.js';
 import type { Recorder } from './recorder.js';
@@ -30,7 +34,7 @@ interface RunnerParts {
   readonly clock: CheckedClock;
   readonly machines: MachinesByName;
   readonly members: MemberCode;
-  readonly tenants: () => TenantRoute | undefined;
+  readonly deploys: () => MemberDeploys | undefined;
   readonly leadership: Leadership;
   readonly recorder: Recorder;
   readonly attempts: Attempts;
@@ -117,7 +121,16 @@ export class EffectRunner {
     const effect = code.find(machine, item, version);
     if (typeof effect === 'string' && !members.isFit(machine))
       leadership.handOverTo(group, members.choice(machine).fitMembers);
-    return effect;
+    const deploys = this.#parts.deploys()?.byMachine.get(machine);
+    if (deploys === undefined) return effect;
+    const versions = versionsOf(machines.get(machine) as AnyMachine);
+    const missing =
+      typeof effect === 'string'
+        ? effect
+        : deploys.obstacleToEffect(item, effectAmong(versions, item.name, version)?.run);
+    const newer = missing === undefined ? undefined : deploys.newerFor(ANY_VERSION, group);
+    if (newer !== undefined) deploys.leaveTo(newer, group);
+    return missing ?? effect;
   }
 
   async #attempt(turn: Turn, stored: Uint8Array, item: StoredOutboxItem, effect: Effect): Promise<void> {
@@ -152,9 +165,9 @@ export class EffectRunner {
     }
   }
 
-  /** @throws {FlotillaError} NotReady if this member's release of a database is withdrawn, or held to other groups */
+  /** @throws {FlotillaError} NotReady if this member's release is withdrawn, or held to other groups */
   #checkRelease({ address, group }: Turn): void {
-    this.#parts.tenants()?.checkMayRun(address.machine, group);
+    this.#parts.deploys()?.byMachine.get(address.machine)?.checkMayRun(group);
   }
 
   #mayStart(turn: Turn): boolean {

@@ -1,5 +1,5 @@
-// An operator may let work run without the arguments for which the code has no parameter. Only what the work notes of
-// its arguments changes, so every release can read it.
+// An operator may let work run on code that has no parameter for one of its arguments, or that does not know one of
+// their properties. Only what the work notes of its arguments changes, so every release can read it.
 import type { StoredOutboxItem } from '@flotilla/machine-format/internal';
 import type { MachineCode } from '../instance/machine-code.js';
 
@@ -27,8 +27,9 @@ export function forced(item: StoredOutboxItem, { machine, machines }: CodeOfWork
       ? (code?.declaredByEffect(name, item.version) ?? Infinity)
       : declaredByCommand(machines.codeOf(to?.machine ?? machine), name);
   const [done, failed] = [declaredByCommand(code, item.done), declaredByCommand(code, item.failed)];
+  const { deploy: _deploy, senderDeploy: _senderDeploy, ...forAnyRelease } = item;
   return {
-    ...item,
+    ...forAnyRelease,
     ...(argumentsTaken > own && { argumentsTaken: own }),
     // The note of a timer is a part of its id, which must stay for `cancel`. So the timer loses the arguments.
     ...(argumentsTaken > own && item.dueAtMs !== undefined && { args: args.slice(0, own) }),

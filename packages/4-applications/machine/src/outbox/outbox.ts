@@ -2,8 +2,8 @@ import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import type { Runtime } from '@flotilla/runtime';
+import type { MemberDeploys } from '../deploys/member-deploys.js';
 import type { Effects } from '../machine-types.js';
-import type { TenantRoute } from '../databases/tenant-route.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -50,7 +50,7 @@ interface OutboxParts {
   readonly inOwnContext: InOwnContext;
   readonly clock: CheckedClock;
   readonly members: MemberCode;
-  readonly tenants: () => TenantRoute | undefined;
+  readonly deploys: () => MemberDeploys | undefined;
   readonly tracing: Tracing;
   readonly meter: RunMeter;
   readonly leadership: Leadership;

@@ -23,6 +23,7 @@ import {
   type ValueLimit,
 } from '@flotilla/machine-format/internal';
 import type { EffectOptions, Receiver } from '../contexts.js';
+import type { RecordedCall } from '../deploys/known-calls.js';
 import type { AnyMachine } from '../machine-types.js';
 import type { Put } from '../instance/change-entry.js';
 import { argumentsTaken, parametersOfCommand, parametersOfEffect } from '../instance/parameters.js';
@@ -58,11 +59,15 @@ export interface Post {
   readonly parametersOf?: (machine: string, command: string) => number;
   /** See `StoredOutboxItem.runner`. */
   readonly runner?: () => string;
+  /** Records a call that a machine will get, and returns `StoredOutboxItem.deploy`. */
+  readonly ordered?: (machine: string, work: RecordedCall) => number | undefined;
 }
 
 /** What the effects and messages of one run depend on. */
 export interface OutgoingParts {
   readonly post: Post;
+  /** The name of the machine that runs. */
+  readonly machine: string;
   /** In ms since 1970. */
   readonly now: number;
   /** The trace context of the run. */
@@ -144,17 +149,19 @@ export class Outgoing {
       if (item[option] !== undefined) checkName(option, item[option], this.#machine.commands);
     }
     const args = encodeValue(item.args, 'arguments', ITEM_LIMIT);
+    const values = decodeValue(args) as readonly unknown[];
     const { post, now, trace } = this.#parts;
     const isHeard = (item.done ?? item.failed) !== undefined;
     const added = {
       version: this.#machine.version,
       ...this.#takenOf(item, parameters),
+      ...this.#deployOf(item, values),
       ...(item.to === undefined && { runner: post.runner?.(), ...(!isHeard && { isMarked: true }) }),
       ...(trace !== undefined && {
         trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent,
       }),
     };
-    const value = encodeChecked({ ...item, args: decodeValue(args), createdAtMs: now, failures: 0, ...added });
+    const value = encodeChecked({ ...item, args: values, createdAtMs: now, failures: 0, ...added });
     this.#count(KEY_BYTES + value.length - encodeChecked(added).length);
     this.bytes += KEY_BYTES + value.length;
     this.count++;
@@ -176,6 +183,15 @@ export class Outgoing {
       ...(takenByDone > 1 && { takenByDone }),
       ...(takenByFailed > 1 && { takenByFailed }),
     };
+  }
+
+  #deployOf({ name, to, done, failed }: NewItem, args: readonly unknown[]): Partial<StoredOutboxItem> {
+    const { post, machine } = this.#parts;
+    const deploy = post.ordered?.(to?.machine ?? machine, { name, args, isEffect: to === undefined });
+    const [senderDeploy] = [done, failed].flatMap((command) =>
+      command === undefined ? [] : [post.ordered?.(machine, { name: command, args: [undefined, ...args] })],
+    );
+    return { ...(deploy !== undefined && { deploy }), ...(to && senderDeploy !== undefined && { senderDeploy }) };
   }
 
   #count(bytes: number): void {

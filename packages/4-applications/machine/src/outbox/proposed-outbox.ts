@@ -2,6 +2,7 @@ import { utf8Encode } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import {
   AWAITED_PREFIX,
+  deployOfTimer,
   encodeChecked,
   FAILED_PREFIX,
   type Failure,
@@ -172,7 +173,8 @@ export class ProposedOutbox {
     if (command !== undefined) {
       const args = [error ?? result, ...(item.args ?? [])];
       const argumentsTaken = item[error === undefined ? 'takenByDone' : 'takenByFailed'];
-      const timer = this.#tell({ ...item, name: command, args, argumentsTaken, resultLost });
+      const deploy = args.length === 1 ? undefined : item[item.to === undefined ? 'deploy' : 'senderDeploy'];
+      const timer = this.#tell({ ...item, name: command, args, argumentsTaken, deploy, resultLost });
       if (item.trace !== undefined)
         changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
     }
@@ -180,8 +182,8 @@ export class ProposedOutbox {
   }
 
   /** Sets the timer for a `done` or `failed`, and returns its id. */
-  #tell({ id, name, args = [], version, argumentsTaken, resultLost = false }: StoredOutboxItem): string {
-    const notes = { version, argumentsTaken, work: { id, resultLost } };
+  #tell({ id, name, args = [], version, argumentsTaken, deploy, resultLost = false }: StoredOutboxItem): string {
+    const notes = { version, argumentsTaken, deploy, work: { id, resultLost } };
     return this.changes.setTimer(AT_ONCE, storedCallOf(name, args), notes);
   }
 
@@ -207,8 +209,9 @@ export class ProposedOutbox {
   /** Runs a kept timer again, unless its instance is gone. */
   retryCommand({ suffix, item }: StoredItem): void {
     if (this.#isAwaited(item.id)) {
+      const isForced = (item.deploy === undefined && deployOfTimer(item.id) !== undefined) || undefined;
       if (item.dueAtMs === undefined) this.#tell(item);
-      else this.changes.putTimerBack(item.id, storedCallOf(item.name, item.args ?? []));
+      else this.changes.putTimerBack(item.id, { ...storedCallOf(item.name, item.args ?? []), isForced });
     }
     this.delete(suffix);
   }

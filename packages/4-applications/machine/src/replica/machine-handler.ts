@@ -7,6 +7,7 @@ import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantRoute } from '../databases/tenant-route.js';
 import type { TenantWorkParts } from '../databases/tenant-work.js';
+import type { MemberDeploys } from '../deploys/member-deploys.js';
 import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
 import { IndexVersions } from '../indexes/index-versions.js';
@@ -71,6 +72,8 @@ export interface MemberNode {
   readonly machines: MachinesByName;
   /** Undefined while the member keeps no files. */
   readonly tenants: () => TenantRoute | undefined;
+  /** Undefined if the member takes no part in deploys. */
+  readonly deploys: () => MemberDeploys | undefined;
 }
 
 /** What the readers of former formats do for the handler. */
@@ -114,7 +117,7 @@ export class MachineHandler {
       node,
       runtime,
       members,
-      (group, id) => member.tenants()?.mayLead(group, id) !== false,
+      (group, id) => member.deploys()?.fitness.mayLead(group, id) !== false,
     );
     const jobs = (this.#jobs = new JobQueues(runtime, inOwnContext));
     const shared = {
@@ -122,12 +125,12 @@ export class MachineHandler {
       members,
       leadership,
       inOwnContext,
-      machines: (this.machines = new MachineTable(machines, members, leadership, member.tenants)),
+      machines: (this.machines = new MachineTable(member, members, leadership)),
       committed: new CommittedStates(former.stateOf),
       jobs,
       walks: (this.#walks = new KeyWalks(jobs)),
       clock: new CheckedClock(node, runtime),
-      meter: new RunMeter(machines.keys(), runtime),
+      meter: new RunMeter(machines.keys(), runtime, (machine) => member.deploys()?.typed.get(machine)?.deploys.canary),
       tracing: new Tracing(options.openTelemetry),
       lists: new EntryLists(member),
       indexFailures: new IndexFailurePrinter(),

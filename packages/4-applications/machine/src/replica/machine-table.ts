@@ -4,11 +4,17 @@ import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { isDatabase } from '../databases/database.js';
 import { isTenantAt } from '../databases/stored-work.js';
 import type { TenantQueue, TenantRoute } from '../databases/tenant-route.js';
+import type { Deploys } from '../deploys/deploys.js';
+import type { RecordedCall } from '../deploys/known-calls.js';
+import type { MemberDeploys } from '../deploys/member-deploys.js';
+import type { TypedCalls } from '../deploys/typed-calls.js';
+import type { OrderedWork } from '../deploys/waiting-work.js';
 import { type InstanceAddress, STORED_PREFIX } from '../instance/instance-address.js';
 import { MachineCode, type NeededCommand } from '../instance/machine-code.js';
 import type { Leadership } from '../leader/leadership.js';
-import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
+import { KEEP_DEFAULT_MACHINE } from '../named-machines.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
+import type { MemberNode } from './machine-handler.js';
 import type { MemberCode } from './member-code.js';
 
 /** Begins the keys of the default machine's instances in a `KvStore`. */
@@ -22,15 +28,16 @@ export class MachineTable {
   readonly #members: MemberCode;
   readonly #leadership: Leadership;
   readonly #tenants: () => TenantRoute | undefined;
+  readonly #deploys: () => MemberDeploys | undefined;
   #hasStrandedInstances = false;
 
   constructor(
-    machines: MachinesByName,
+    { machines, tenants, deploys }: Pick<MemberNode, 'machines' | 'tenants' | 'deploys'>,
     members: MemberCode,
     leadership: Leadership,
-    tenants: () => TenantRoute | undefined,
   ) {
     this.#tenants = tenants;
+    this.#deploys = deploys;
     this.#codes = new Map([...machines].map(([name, machine]) => [name, new MachineCode(machine)]));
     this.names = [...machines.keys()];
     this.#databases = new Set(this.names.filter((name) => isDatabase(machines.get(name))));
@@ -40,6 +47,33 @@ export class MachineTable {
 
   codeOf(machine: string): MachineCode | undefined {
     return this.#codes.get(machine);
+  }
+
+  /** Undefined if this member lacks the machine, or takes no part in deploys, as in a tab. */
+  deploysOf(machine: string): Deploys | undefined {
+    return this.#deploys()?.byMachine.get(machine);
+  }
+
+  /** The same for the calls of a typed machine. */
+  callsOf(machine: string): TypedCalls | undefined {
+    return this.#deploys()?.typed.get(machine);
+  }
+
+  /** Why a timer or a message must wait for another release; undefined if it need not. @throws {FlotillaError} NotReady */
+  obstacleToWork(machine: string, work: OrderedWork): string | undefined {
+    const code = this.#codes.get(machine);
+    if (work.deploy === undefined || code === undefined) return undefined;
+    return this.deploysOf(machine)?.obstacleToWork(
+      work,
+      code.commandIn(this.#members.knownVersion(machine), work.name),
+    );
+  }
+
+  /** See `Post.ordered`. */
+  ordered(machine: string, work: RecordedCall): number | undefined {
+    const deploys = this.deploysOf(machine);
+    deploys?.noteOrdered(work);
+    return deploys?.orderingDeploy;
   }
 
   /** Call it periodically. It looks for instances of the default machine, if this member does not run that. */

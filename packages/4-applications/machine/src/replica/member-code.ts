@@ -151,12 +151,12 @@ export class MemberCode {
 
   /** See `CodeChoice.version`. It does not wait for the members. */
   knownVersion(machine: string): number {
-    return this.#knownChoice(machine).version;
+    return this.knownChoice(machine).version;
   }
 
   /** See `CodeChoice.isFit`. It does not wait for the members. */
   isFit(machine: string): boolean {
-    return this.#knownChoice(machine).isFit;
+    return this.knownChoice(machine).isFit;
   }
 
   /**
@@ -167,10 +167,11 @@ export class MemberCode {
    */
   choice(machine: string): CodeChoice {
     this.#checkAnswered();
-    return this.#knownChoice(machine);
+    return this.knownChoice(machine);
   }
 
-  #knownChoice(machine: string): CodeChoice {
+  /** Like `choice`, without waiting for the members. */
+  knownChoice(machine: string): CodeChoice {
     let choice = this.#choices.get(machine);
     if (choice === undefined) {
       choice = new CodeChoice(this.#peers.nodeId, this.#codesOf(machine), this.#storedVersion(machine));

@@ -15,6 +15,7 @@ import {
   type Steps,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { type Admission, refusalIn } from '../deploys/admission.js';
 import { argumentsOf } from '../instance/arguments.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { timeAfter } from '../instance/instance-time.js';
@@ -98,7 +99,8 @@ export class Queries {
       machines.find(store, address)?.has('queries', batch.version, (batch.calls[0] as Call).name) === true &&
       members.isFit(address.machine);
     // The caller has the code, and runs the query itself.
-    if (!hasQuery) return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
+    if (!hasQuery || this.#admit(request, address, batch)?.count === 0)
+      return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
     const code = machines.require(request.group, store, address);
     return yield* this.#withState(request, address, (state) => {
       const version = Math.max(state.current.version, Math.min(batch.version, code.version));
@@ -118,6 +120,8 @@ export class Queries {
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);
+    const refusal = yield* refusalIn(this.#admit(request, address, batch));
+    if (refusal !== undefined) return failureOutcome(refusal);
     const wanted = batch.version === ANY_VERSION ? choice.version : Math.min(batch.version, code.version);
     return yield* this.#withState(request, address, (state) => {
       if (state.head.id === 0) return NOT_FOUND;
@@ -157,9 +161,15 @@ export class Queries {
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);
-    if (question === 'kind') return returned(kindOfName(code, choice, address, call.name));
+    const isOwn = code.hasInAnyVersion(call.name) || code.has('queries', code.version, call.name);
+    const holders = isOwn ? [] : (machines.deploysOf(address.machine)?.membersWith(call.name) ?? []);
+    if (question === 'kind') return returned(kindOfName(code, choice, address, call.name, holders));
     const version = Math.max(choice.version, head.version);
     if (question === undefined) {
+      const refusal = yield* refusalIn(this.#admit(request, address, batch));
+      if (refusal !== undefined) return failureOutcome(refusal);
+      // An older release may have a query that this member's has removed.
+      if (!code.has('queries', version, call.name)) leadership.handOverTo(request.group, holders);
       return yield* this.#withState(request, address, (state) =>
         this.#run(code, address, state, version, batch, argumentsVersion),
       );
@@ -172,6 +182,18 @@ export class Queries {
       if (outcome === undefined) yield this.#parts.migrate(request.group, store, address, version);
     }
     return returned({ version, fields: version <= code.version ? code.fields(version) : [] } satisfies StateAnswer);
+  }
+
+  /** Undefined if nothing needs to be checked. @throws {FlotillaError} as `TypedCalls.query` does */
+  #admit(
+    { group, isStale }: QueryRequest,
+    { machine }: InstanceAddress,
+    { version, calls }: Batch,
+  ): Admission | undefined {
+    const [{ machines, members }, call] = [this.#parts, calls[0] as Call];
+    if (call.name === STATE_CALL.name) return undefined;
+    const asker = { isStale, ofMember: version !== ANY_VERSION };
+    return machines.callsOf(machine)?.query(group, call, members.knownChoice(machine), asker);
   }
 
   #run(
@@ -219,9 +241,16 @@ export class Queries {
   }
 }
 
-function kindOfName(code: MachineCode, choice: CodeChoice, { machine }: InstanceAddress, name: string): string {
+/** @param holders The other members whose release has a function of that name, if this one lacks it */
+function kindOfName(
+  code: MachineCode,
+  choice: CodeChoice,
+  { machine }: InstanceAddress,
+  name: string,
+  holders: readonly number[],
+): string {
   if (choice.isCommand(name) || code.has('commands', choice.version, name)) return 'command';
-  if (code.has('queries', choice.version, name)) return 'query';
+  if (code.has('queries', choice.version, name) || holders.length > 0) return 'query';
   throw invalidArgument('name', `the machine ${shown(machine)} has no command or query ${shown(name)}`);
 }
 

@@ -1,6 +1,7 @@
 import { DurationHistogram, type MetricSample, type MetricsRegistry } from '@flotilla/cluster';
 import { histogramSamples } from '@flotilla/cluster/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { CanaryCounts } from '../deploys/canary-counts.js';
 
 export type RunKind = 'command' | 'query' | 'timer' | 'message' | 'effect';
 const KINDS: readonly RunKind[] = ['command', 'query', 'timer', 'message', 'effect'];
@@ -15,8 +16,10 @@ interface Series {
 export class RunMeter {
   readonly #runtime: Runtime;
   readonly #series: ReadonlyMap<string, ReadonlyMap<RunKind, Series>>;
+  readonly #canaryOf: (machine: string) => CanaryCounts | undefined;
 
-  constructor(machines: Iterable<string>, runtime: Runtime) {
+  constructor(machines: Iterable<string>, runtime: Runtime, canaryOf: (machine: string) => CanaryCounts | undefined) {
+    this.#canaryOf = canaryOf;
     const seriesOf = (machine: string): ReadonlyMap<RunKind, Series> =>
       new Map(
         KINDS.map((kind) => [kind, { labels: { machine, kind }, durations: new DurationHistogram(), failures: 0 }]),
@@ -32,6 +35,7 @@ export class RunMeter {
     if (series === undefined) return;
     series.durations.add((this.#runtime.now() - begun) / 1_000);
     if (!hasSucceeded) series.failures++;
+    this.#canaryOf(machine)?.ran(hasSucceeded);
   }
 
   /** A run that was counted as a success has been refused afterwards. */

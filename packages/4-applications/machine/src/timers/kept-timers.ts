@@ -2,6 +2,7 @@
 import {
   AWAITED_PREFIX,
   decodeValue,
+  deployOfTimer,
   encodeChecked,
   FAILED_PREFIX,
   type Failure,
@@ -9,10 +10,12 @@ import {
   type StoredOutboxItem,
   takenByTimer,
   timeOfTimer,
+  type TimerCommand,
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
 import { type Call, VALUE_BYTES_MAX } from '@flotilla/protocol/internal';
+import type { OrderedWork } from '../deploys/waiting-work.js';
 import type { Put } from '../instance/change-entry.js';
 import type { NeededCommand } from '../instance/machine-code.js';
 import { itemName } from '../outbox/outgoing.js';
@@ -26,6 +29,22 @@ export function neededBy(timerId: string, call: Call): NeededCommand {
   return { name: call.name, version: versionOfTimer(timerId), argumentsTaken: argumentsNeededBy(timerId, call) };
 }
 
+/** A timer as a deploy judges it. The first argument of a `done` or `failed` does not come from a release. */
+export function orderedTimer(timerId: string, call: TimerCommand): OrderedWork {
+  const deploy = call.isForced === true ? undefined : deployOfTimer(timerId);
+  const isOfWork = deploy !== undefined && workOfTimer(timerId) !== undefined;
+  return { name: call.name, args: isOfWork ? withoutFirst(decodeValue(call.args) as unknown[]) : call.args, deploy };
+}
+
+/** The same for a timer that was set aside. */
+export function orderedKeptTimer({ name, args = [], dueAtMs, deploy }: StoredOutboxItem): OrderedWork {
+  return { name, args: dueAtMs === undefined ? withoutFirst(args) : args, deploy };
+}
+
+function withoutFirst(args: readonly unknown[]): readonly unknown[] {
+  return [undefined, ...args.slice(1)];
+}
+
 /** After a forced retry, a timer has fewer arguments than its id notes. */
 function argumentsNeededBy(timerId: string, { args }: Call): number {
   const noted = takenByTimer(timerId);
@@ -33,9 +52,9 @@ function argumentsNeededBy(timerId: string, { args }: Call): number {
 }
 
 /** The item for a timer. That of a `done` or `failed` has the id of its effect or message. */
-export function itemOfTimer(timerId: string, call: Call, error: Failure, nowMs: number): StoredOutboxItem {
+export function itemOfTimer(timerId: string, call: TimerCommand, error: Failure, nowMs: number): StoredOutboxItem {
   const { name, args } = call;
-  const argumentsTaken = argumentsNeededBy(timerId, call);
+  const [argumentsTaken, { deploy }] = [argumentsNeededBy(timerId, call), orderedTimer(timerId, call)];
   return {
     ...(workOfTimer(timerId) ?? { id: timerId, dueAtMs: timeOfTimer(timerId), isMarked: true }),
     name,
@@ -43,6 +62,7 @@ export function itemOfTimer(timerId: string, call: Call, error: Failure, nowMs: 
     isCommand: true,
     version: versionOfTimer(timerId),
     ...(argumentsTaken > 0 && { argumentsTaken }),
+    ...(deploy !== undefined && { deploy }),
     createdAtMs: Math.floor(nowMs),
     failedAtMs: Math.floor(nowMs),
     failures: 1,

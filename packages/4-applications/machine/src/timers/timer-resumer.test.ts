@@ -7,7 +7,7 @@ test('a round begins only when the last one has ended, and a pause has passed', 
   const edited = Promise.withResolvers<void>();
   const edit = vi.fn(() => edited.promise);
   const timers = { awaitsCode: true, keys: new Map([['\0_machine/~{a}/failed/timer-1', 1]]) };
-  const index = { group: 1, store: {}, keptTimers: { all: [timers] } };
+  const index = { group: 1, store: { latest: () => undefined }, keptTimers: { all: [timers] } };
   const resumer = new TimerResumer({
     keeper: { ledWithFailedWork: () => [index] },
     machines: { canTake: () => true },

@@ -1,4 +1,5 @@
 import type { KvStore } from '@flotilla/kv';
+import { intactOutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { addressOfStored } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
@@ -7,6 +8,7 @@ import type { OutboxIndex } from '../outbox/outbox-index.js';
 import type { OutboxKeeper } from '../outbox/outbox-keeper.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { KeptTimers } from './kept-timer-index.js';
+import { orderedKeptTimer } from './kept-timers.js';
 
 /** The pause after a round in one group (ms). */
 const PAUSE_MS = 5_000;
@@ -46,7 +48,9 @@ export class TimerResumer {
   async #resume({ group, store }: OutboxIndex, ready: readonly KeptTimers[]): Promise<void> {
     const resumeOne = async (key: string): Promise<void> => {
       const { head, suffix } = ownerOfItem(key);
-      await this.#parts.proposerFor(group).edit({ group, store, address: addressOfStored(head) }, (outbox) => {
+      const [address, kept] = [addressOfStored(head), intactOutboxItem(store.latest(key)?.value)];
+      if (kept && this.#parts.machines.obstacleToWork(address.machine, orderedKeptTimer(kept)) !== undefined) return;
+      await this.#parts.proposerFor(group).edit({ group, store, address }, (outbox) => {
         const item = outbox.itemAt(suffix);
         if (item?.awaitsCode === true) outbox.retryCommand({ suffix, item });
       });

@@ -1,3 +1,4 @@
+import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
 import {
   check,
@@ -12,11 +13,19 @@ import {
   TEXT,
 } from '@flotilla/errors/internal';
 import type { AnyMachine, Machines, MemberOfMachines, OpenTelemetry, TimerFailure } from '@flotilla/machine';
-import { effectNamesOf, machinesByName, memberOf, storesOfMachines } from '@flotilla/machine/internal';
+import {
+  deploysOf,
+  effectNamesOf,
+  machinesByName,
+  memberOf,
+  releaseNameOf,
+  storesOfMachines,
+} from '@flotilla/machine/internal';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import { loadDatabases } from '../tenants/member-databases.js';
 import { tenantsOnMember } from '../tenants/tenants-on-member.js';
 import type { ServeOptions } from './embedded-server.js';
+import { codeOfProgram } from './program-code.js';
 import { embeddedServerOf, startEmbedded } from './start-embedded.js';
 
 /** The addresses of a member and its cluster, as a list. */
@@ -39,11 +48,16 @@ export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & 
   readonly onTimerFailed?: (failure: TimerFailure) => void;
   /** The module `@opentelemetry/api`. With it, commands, effects and messages become spans in their caller's trace. */
   readonly openTelemetry?: OpenTelemetry;
+  /**
+   * A name for this release of your program, such as a commit hash, of up to 128 characters. The status shows it. A
+   * member with peers needs it only if Flotilla cannot read the files that define its machines.
+   */
+  readonly release?: string | undefined;
 };
 
 /** Options for `replicate` with several machines. */
 export type MachinesOptions<All extends Machines> = (ServeOptions | MemberList) &
-  Pick<MemberOptions<AnyMachine>, 'onTimerFailed' | 'openTelemetry'> & {
+  Pick<MemberOptions<AnyMachine>, 'onTimerFailed' | 'openTelemetry' | 'release'> & {
     /** Results of `defineMachine` and `defineDatabase`. Their data is stored under these names, so a name must stay. */
     readonly machines: All;
   };
@@ -56,33 +70,46 @@ export type TypedOptions = (MemberOptions<AnyMachine> | MachinesOptions<Machines
 
 /** `replicate` for the results of `defineMachine` and `defineDatabase`. */
 export async function replicateMachines(options: TypedOptions): Promise<MemberOfMachines<Machines>> {
-  const { machine, machines: named, onTimerFailed, openTelemetry, ...rest } = options;
+  const { machine, machines: named, onTimerFailed, openTelemetry, release, ...rest } = options;
   const machines = machinesByName({ machine, machines: named });
   checkOptions(options, { onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
   const databases = await loadDatabases(machines, serveOptions);
+  const name = releaseNameOf(release);
+  const code = codeOfProgram(machines, name, serveOptions);
   const hasEffects = effectNamesOf(machines.values()).length > 0;
   const opened = Promise.withResolvers<Pick<Parameters<typeof memberOf>[0], 'client'>>();
+  const client = async (call: InstanceOptions): Promise<FlotillaClient> => (await opened.promise).client(call);
   const started = await startEmbedded(serveOptions, ({ calls }) => {
     const { groups, drain, finishUpgrade } = storesOfMachines(machines, {
       onTimerFailed,
       openTelemetry,
-      client: async (call) => (await opened.promise).client(call),
+      client,
       // A log gets them as events.
       printsFailures: (serveOptions.logger ?? serveOptions.log) === undefined,
       // An effect may call its own member, and must be able to finish while that stops.
       inOwnContext: hasEffects ? (run) => inOwnContext(() => calls.admitCallsOf(run)) : inOwnContext,
     });
-    return { groups, databases, drain, openTelemetry, beforeHandOver: finishUpgrade };
+    const deploys = deploysOf(groups, { client, name, code });
+    return { groups, deploys, databases, drain, openTelemetry, beforeHandOver: finishUpgrade };
   });
-  const { gateway } = started.open;
+  const { gateway, groups } = started.open;
+  const deploys = deploysOf(groups);
+  let refusal: Error | undefined;
+  deploys.accepted.catch((error: unknown) => (refusal = error as Error));
   opened.resolve(gateway);
   const server = embeddedServerOf(started);
+  const ownClient = (call: InstanceOptions): FlotillaClient | Promise<FlotillaClient> =>
+    refusal === undefined ? (gateway.connected ?? gateway.client(call)) : Promise.reject(refusal);
+  const tenants = [...(databases?.byName.keys() ?? [])].map(
+    (each) => [each, tenantsOnMember(each, started, ownClient)] as const,
+  );
   return memberOf({
     machines,
     server,
-    tenants: new Map([...(databases?.byName.keys() ?? [])].map((name) => [name, tenantsOnMember(name, started)])),
-    client: (call) => gateway.connected ?? gateway.client(call),
+    deploys,
+    tenants: new Map(tenants),
+    client: ownClient,
     gate: started.lifecycle.calls,
   });
 }

@@ -72,7 +72,7 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
       }
     }
     void started.failed.then(program.failed);
-    started.open.files.kept?.accepted.catch(
+    started.open.deploys?.accepted.catch(
       (error: unknown) => isFlotillaError(error, 'InvalidConfig') && program.failed(error),
     );
     void started.open.outgrown.then((memory) => program.failed(heapTooSmall(memory)));

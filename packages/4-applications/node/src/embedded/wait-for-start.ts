@@ -5,23 +5,22 @@ import { onAbort, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { StartedNode } from '../server/start-node.js';
 
-/** Resolves once the server takes calls, and its migrations have passed their check. */
-export async function whenServing({ open: { node, files } }: StartedNode, signal?: AbortSignal): Promise<void> {
-  const tenants = files.kept;
+/** Resolves once the server takes calls, and its release has passed its check. */
+export async function whenServing({ open: { node, deploys } }: StartedNode, signal?: AbortSignal): Promise<void> {
   await node.whenReady(signal);
-  if (tenants === undefined) return;
+  if (deploys === undefined) return;
   await new Promise<void>((resolve, reject) => {
     const abort = (): void =>
       reject(aborted('ready was aborted by the caller', { outcome: 'definite', cause: signal?.reason }));
     if (signal?.aborted === true) return abort();
     const unwatch = signal && onAbort(signal, abort);
-    void tenants.accepted.then(resolve, reject).finally(unwatch);
+    void deploys.accepted.then(resolve, reject).finally(unwatch);
   });
 }
 
 /** Resolves once the release of a serving member is neither held nor withdrawn. */
-export async function whenStable({ open: { files } }: StartedNode, signal?: AbortSignal): Promise<void> {
-  await files.kept?.whenStable(signal).catch((cause: unknown) => {
+export async function whenStable({ open: { deploys } }: StartedNode, signal?: AbortSignal): Promise<void> {
+  await deploys?.started?.whenStable(signal).catch((cause: unknown) => {
     throw signal?.aborted === true
       ? aborted('ready was aborted by the caller', { outcome: 'definite', cause })
       : shutdown('this member has stopped before it was ready', { outcome: 'definite' });

@@ -2,14 +2,15 @@
 import type { NodeReport } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
 import {
-  type MemberTenantsReport,
-  type ReleaseTotals,
+  type MemberDeploysReport,
   releaseTotals,
+  type ReleaseTotals,
   rolloutTotals,
 } from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { groupList, type Problem, problem, timeText } from './problem.js';
-import { databasesIn, reportedIn } from './tenant-reports.js';
+import type { TenantTotals } from './tenant-problems.js';
+import { deploysIn, reportedIn } from './tenant-reports.js';
 
 /** A deploy is expected to reach all members within this time (ms). */
 const DEPLOY_MS = 30 * 60_000;
@@ -18,30 +19,52 @@ const FILES_SHOWN_MAX = 5;
 type NameOf = (node: number) => string;
 
 export function rolloutProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
-  const byDatabase = [...Map.groupBy(databasesIn(reports), ({ database }) => database)];
+  const byMachine = [...Map.groupBy(deploysIn(reports), ({ machine }) => machine)];
   return [
     ...blockedGroupProblems(reports),
     ...withdrawnProblems(reports, nameOf),
-    ...byDatabase.flatMap(([database, all]) => mixedProblems(database, all, nameOf)),
+    ...refusedProblems(reports, nameOf),
+    // The machines of a program have one release, so one problem says it for all.
+    ...byMachine.flatMap(([machine, all]) => mixedProblems(machine, all, nameOf)).slice(0, 1),
   ];
+}
+
+/** For each member that has refused its release: the first reason. */
+function refusedProblems(reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
+  return reports.flatMap((report) => {
+    const { node = 0, release } = deploysIn([report]).find((each) => each.release?.reason !== undefined) ?? {};
+    const message = `${nameOf(node)} is unready: ${release?.reason}`;
+    return release === undefined ? [] : [problem('release_refused', message, { nodes: [node] })];
+  });
+}
+
+/** What the status shows of the releases of typed machines. Undefined if the members run none. */
+export function typedMachineTotals(
+  reports: readonly NodeReport[],
+): Pick<TenantTotals, 'releases' | 'rollout'> | undefined {
+  const all = deploysIn(reports).filter(({ isTyped }) => isTyped);
+  const rollout = rolloutTotals(all);
+  return all.length === 0 ? undefined : { releases: releaseTotals(all), ...(rollout && { rollout }) };
 }
 
 /** At most one problem, for the groups of which only held or withdrawn members have a replica. */
 export function blockedGroupProblems(reports: readonly NodeReport[]): Problem[] {
-  const all = reportedIn(reports);
+  const all = [...reportedIn(reports), ...deploysIn(reports)];
   const groups = rolloutTotals(all)?.blockedGroups ?? [];
   if (groups.length === 0) return [];
-  const nodes = all.flatMap(({ node, rollout }) => ((rollout?.blockedGroups.length ?? 0) > 0 ? [node] : []));
+  const nodes = [
+    ...new Set(all.flatMap(({ node, rollout }) => ((rollout?.blockedGroups.length ?? 0) > 0 ? [node] : []))),
+  ];
   const message =
-    `the tenants of ${groupList(groups)} get no answers, because every replica that answers is on a member whose ` +
+    `the calls in ${groupList(groups)} get no answers, because every replica that answers is on a member whose ` +
     'release is held or withdrawn. Start one of these members with the stable release, ' +
     'or run "flotilla release promote" or "flotilla release reinstate"';
   return [problem('release_blocks_groups', message, { nodes, groups })];
 }
 
 function withdrawnProblems(reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
-  // The standing is that of the whole member, so its other databases report it too.
-  const withdrawn = databasesIn(reports).filter(
+  // The standing is that of the whole member, so its other machines report it too.
+  const withdrawn = deploysIn(reports).filter(
     ({ release, rollout }) =>
       release?.standing === 'withdrawn' &&
       rollout?.withdrawn.some((each) => each === release.id || each === release.name) === true,
@@ -50,12 +73,12 @@ function withdrawnProblems(reports: readonly NodeReport[], nameOf: NameOf): Prob
     const nodes = [...new Set(members.map(({ node }) => node))];
     const message =
       `the release ${title} is withdrawn, but still on ${nodes.map(nameOf).join(', ')}. A member with that release ` +
-      'votes, but serves no tenants. Deploy another release there, or run "flotilla release reinstate"';
+      'votes, but runs no calls. Deploy another release there, or run "flotilla release reinstate"';
     return problem('release_withdrawn', message, { nodes });
   });
 }
 
-function mixedProblems(database: string, all: readonly MemberTenantsReport[], nameOf: NameOf): Problem[] {
+function mixedProblems(machine: string, all: readonly MemberDeploysReport[], nameOf: NameOf): Problem[] {
   const serving = all.filter(({ release }) => release?.state === 'accepted' && release.standing === undefined);
   const mixed = serving.flatMap(({ release }) => (release?.mixed ? [{ ...release, ...release.mixed }] : []));
   const idCount = (some: typeof mixed): number => new Set(some.map(({ id }) => id)).size;
@@ -65,7 +88,7 @@ function mixedProblems(database: string, all: readonly MemberTenantsReport[], na
   );
   const forMs = Math.max(...mixed.map((each) => each.forMs));
   if (sharedName === undefined && forMs < DEPLOY_MS) return [];
-  const of = database === DEFAULT_MACHINE ? '' : ` of ${shown(database)}`;
+  const of = machine === DEFAULT_MACHINE ? '' : ` of ${shown(machine)}`;
   const finding =
     sharedName === undefined
       ? `the members have had different releases${of} for ${timeText(forMs)}`

@@ -2,7 +2,7 @@ import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/i
 import { rolloutTotals } from '@flotilla/kv/internal/endpoint';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { latestReport, reportsOf } from './known-nodes.js';
-import { reportedIn } from './tenant-reports.js';
+import { deploysIn } from './tenant-reports.js';
 import { trailingReplicas } from './trailing-replicas.js';
 
 /** A group that would stop serving. */
@@ -40,11 +40,11 @@ export function endangeredGroups(answers: readonly NodeAnswer[], stopping: Reado
 }
 
 /**
- * The groups that would lose their last voter that may run their tenants, while a hold or a withdrawal is in force. A
+ * The groups that would lose their last voter that may run their calls, while a hold or a withdrawal is in force. A
  * group that has no such voter now is left out, since a restart is what mends it.
  */
 export function groupsLeftWithoutRelease(answers: readonly NodeAnswer[], stopping: ReadonlySet<number>): number[] {
-  const members = reportedIn(reportsOf(answers));
+  const members = deploysIn(reportsOf(answers));
   const rollout = rolloutTotals(members);
   if (rollout === undefined) return [];
   const dataGroups = groupsOf(answers).filter(({ group }) => group !== METADATA_GROUP);

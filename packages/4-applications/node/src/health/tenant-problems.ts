@@ -53,7 +53,7 @@ function totalsOf(all: readonly MemberTenantsReport[]): TenantTotals {
 }
 
 /**
- * For each member: a refusal of its release, its damaged files, the tenants whose migration has failed on it, and its
+ * For each member: its damaged files, the tenants whose migration has failed on it, and its
  * slow calls.
  */
 export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): readonly Problem[] {
@@ -90,13 +90,10 @@ function ofWholeCluster(all: readonly MemberTenantsReport[]): Problem[] {
 
 function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => string): Problem[] {
   return databasesIn(reports).flatMap(
-    ({ node, database, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow, release }) => {
+    ({ node, database, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow }) => {
       const [name, where] = [nameOf(node), { nodes: [node] }];
       const of = database === DEFAULT_MACHINE ? '' : ` of ${shown(database)}`;
       return [
-        ...(release?.reason === undefined
-          ? []
-          : [problem('release_refused', `${name} is unready${of && `, because${of}`}: ${release.reason}`, where)]),
         ...(damaged === undefined
           ? []
           : [problem('tenant_damaged', `${name} cannot mend ${tenants(damagedCount)}${of}: ${damaged.reason}`, where)]),

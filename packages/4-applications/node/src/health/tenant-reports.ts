@@ -1,6 +1,8 @@
-// Finds the reports of tenants in the statuses of members.
+// Finds the reports of tenants and releases in the statuses of members.
 import type { NodeReport } from '@flotilla/client';
-import type { MachinesReport, MemberTenantsReport } from '@flotilla/kv/internal/endpoint';
+import type { MachinesReport, MemberDeploysReport, MemberTenantsReport } from '@flotilla/kv/internal/endpoint';
+
+export type MachineDeploysReport = MemberDeploysReport & { readonly machine: string; readonly isTyped: boolean };
 
 /** One report for each member with tenants, over all its databases. */
 export function reportedIn(reports: readonly NodeReport[]): MemberTenantsReport[] {
@@ -16,5 +18,18 @@ export function databasesIn(reports: readonly NodeReport[]): (MemberTenantsRepor
     const machines = report['machines'] as MachinesReport | undefined;
     const byName = machines?.databases ?? {};
     return Object.entries(byName).map(([database, reported]) => ({ ...reported, database, node: report.id }));
+  });
+}
+
+/** One report for each database and typed machine of each member. */
+export function deploysIn(reports: readonly NodeReport[]): MachineDeploysReport[] {
+  return reports.flatMap((report) => {
+    const { databases = {}, typedMachines = {} } = (report['machines'] as MachinesReport | undefined) ?? {};
+    return Object.entries({ ...databases, ...typedMachines }).map(([machine, reported]) => ({
+      ...reported,
+      machine,
+      isTyped: Object.hasOwn(typedMachines, machine),
+      node: report.id,
+    }));
   });
 }

@@ -5,6 +5,7 @@ import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { DEFAULT_HISTORY_POLICY } from '@flotilla/kv/internal/endpoint';
+import type { ProgramDeploys } from '@flotilla/machine/internal';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
@@ -65,6 +66,8 @@ export interface ProgramParts {
   /** Makes a state machine over bytes for each group, in the place of a store. */
   readonly stateMachine?: () => StateMachine;
   readonly databases?: MemberDatabases | undefined;
+  /** Only for a program with typed machines or databases. */
+  readonly deploys?: ProgramDeploys;
   readonly observers?: readonly GroupObserver[];
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
   readonly onEvent?: ((event: ClusterEvent) => void) | undefined;
@@ -91,6 +94,7 @@ export interface HostProcess extends ProgramParts {
 /** A listening node, with its key-value endpoint and the watchers of its certificates and folder. */
 export interface OpenNode extends AsyncDisposable {
   readonly files: MemberFiles;
+  readonly deploys: ProgramDeploys | undefined;
   readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly reloader: CertificateReloader | undefined;
@@ -193,13 +197,13 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   if (reloader !== undefined) stack.use(reloader);
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
-  files.opened(gateway);
   if (config.backups !== undefined)
     backups = stack.use(startBackups(config.backups, { node, gateway, files }, lifecycle));
   const kept = stack.move();
   const { snapshots } = storage;
   return {
     files,
+    deploys: around.deploys,
     backups,
     node,
     reloader,

@@ -11,8 +11,8 @@ export function statusOf(open: OpenNode): ServerStatus {
 }
 
 /** The checks without which a server should get no request. */
-export function servingChecks({ node, files: { kept, databases } }: OpenNode): readonly ReadinessCheck[] {
-  return kept === undefined || databases.size === 0 ? node.readiness() : [...node.readiness(), kept.readiness()];
+export function servingChecks({ node, deploys }: OpenNode): readonly ReadinessCheck[] {
+  return deploys === undefined ? node.readiness() : [...node.readiness(), deploys.readiness()];
 }
 
 /** The checks of `/readyz`. Those of memory, folder and cluster can only warn. */

@@ -3,10 +3,8 @@
 // back.
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import type { ProgramNeeds } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -30,7 +28,6 @@ export class MemberFiles implements ProgramNeeds {
   readonly #hasFolder: boolean;
   readonly #groups: KvGroups;
   readonly #syncs = new SyncThreads();
-  readonly #gateway = Promise.withResolvers<Pick<Gateway, 'client'>>();
   #catalog: Catalog | undefined;
   #marking: Promise<void> | undefined;
 
@@ -88,19 +85,12 @@ export class MemberFiles implements ProgramNeeds {
     this.#keep();
   }
 
-  /** Call it once the node listens. */
-  opened(gateway: Pick<Gateway, 'client'>): void {
-    this.#gateway.resolve(gateway);
-  }
-
   #keep(): void {
-    const client = async (wait: InstanceOptions): Promise<FlotillaClient> => (await this.#gateway.promise).client(wait);
     // A start that finds its port taken is repeated.
     this.kept ??= keepTenants(this.#groups, systemRuntime, {
       disk: nodeDisk(this.scratch, this.#syncs.sync),
       databases: this.databases,
       markFolder: () => this.#mark(),
-      client,
       sha256: (bytes) => BACKUP_TOOLS.sha256(bytes),
     });
   }

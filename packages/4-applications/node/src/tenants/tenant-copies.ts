@@ -3,6 +3,7 @@ import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
 import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration, RestoreReport } from '@flotilla/machine';
+import type { MigrationIdentity } from '@flotilla/machine/internal';
 import type { RestoreProgress } from '@flotilla/protocol/internal';
 import {
   checkTenantKey,
@@ -10,7 +11,6 @@ import {
   databaseOf,
   type GivenMigrations,
   givenMigrations,
-  type MigrationIdentity,
   PAGE_BYTES,
   pendingMigrations,
   replaceTenant,

@@ -36,23 +36,20 @@ const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
 const COPY_FROM_RULES = { baseline: WHOLE, sourceKey: TEXT, onProgress: FUNCTION, onMigrations: FUNCTION };
 
 /** What `member.machine(name)` gives for a database. */
-export function tenantsOnMember(name: string, started: StartedNode): Tenants<TenantTypes> & TenantCopies {
-  const [{ gateway, node, files, backups }, gate] = [started.open, started.lifecycle.calls];
-  const [accepted, database] = [files.kept?.accepted, files.databases.get(name)];
-  invariant(accepted !== undefined && database !== undefined, 'a member with a database keeps files from its start');
-  let refusal: Error | undefined;
-  let isAccepted = false;
-  accepted.then(
-    () => (isAccepted = true),
-    (error: unknown) => (refusal = error as Error),
-  );
-  const client = (wait: InstanceOptions): FlotillaClient | Promise<FlotillaClient> =>
-    refusal === undefined ? (gateway.connected ?? gateway.client(wait)) : Promise.reject(refusal);
+export function tenantsOnMember(
+  name: string,
+  started: StartedNode,
+  client: (wait: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>,
+): Tenants<TenantTypes> & TenantCopies {
+  const [{ deploys, files, backups }, gate] = [started.open, started.lifecycle.calls];
+  const database = files.databases.get(name);
+  invariant(deploys !== undefined && database !== undefined, 'a member with a database keeps files from its start');
+  const caller = deploys.callerOf(name);
   const serving = waitingForStart('ready', (signal) => whenServing(started, signal), started.readiness);
   /** Only then do the leaders know this member's migrations. */
   const untilAccepted = ({ signal, timeoutMs = READY_MS }: InstanceOptions = {}): Promise<void> =>
-    isAccepted ? accepted : serving({ timeoutMs, ...(signal && { signal }) });
-  const tenants = ownTenants({ name, code: database.runner.code, client, node: () => node.nodeId, gate });
+    caller.isKnown() ? deploys.accepted : serving({ timeoutMs, ...(signal && { signal }) });
+  const tenants = ownTenants({ name, code: database.runner.code, client, ...caller, gate });
   return {
     ...tenants,
     async migrateAll(given) {

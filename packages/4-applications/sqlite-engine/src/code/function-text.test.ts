@@ -1,7 +1,8 @@
+import { syntaxOf } from '@flotilla/source-files/internal';
 import { transform } from 'esbuild';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isSameFunction, parametersOf, syntaxOf } from './function-text.js';
+import { isSameFunction, parametersOf } from './function-text.js';
 
 test.for<[string, number]>([
   ['db => db', 0],

@@ -1,54 +1,10 @@
 // What the source text of a command or a query tells about it. Runtimes and bundlers change that text in small ways.
-import { parametersInText } from '@flotilla/machine/internal';
-import { ANY_PARAMETERS } from '@flotilla/tenants/internal';
-import {
-  type Function as FunctionNode,
-  type Node,
-  type ObjectExpression,
-  type Options,
-  parseExpressionAt,
-  type Property,
-  tokTypes,
-} from 'acorn';
-import { type SourceToken, sourceTokensOf } from './source-tokens.js';
+import { ANY_PARAMETERS, parametersInText } from '@flotilla/machine/internal';
+import { tokTypes } from 'acorn';
+import { type SourceToken, sourceTokensOf } from '@flotilla/source-files/internal';
 
-/** The fields of a syntax tree that depend on how the code was printed. */
-const LAYOUT: ReadonlySet<string> = new Set(['start', 'end', 'raw']);
 const BRANCH = /^(?:if|else|for|while|return|throw|try|catch)$/;
 const LOGIC = /^(?:if|for|while|throw|try)$|^[-+*/%<>!]/;
-
-/** A function is parsed without the module or the class around it. */
-const ALONE: Options = {
-  ecmaVersion: 'latest',
-  allowImportExportEverywhere: true,
-  allowSuperOutsideMethod: true,
-  checkPrivateFields: false,
-};
-
-/** Undefined for a native function, and for syntax that is newer than the parser. */
-function treeOfFunction(text: string): FunctionNode | undefined {
-  // The text of a method is an expression only within an object.
-  for (const property of [`run: ${text}`, text]) {
-    try {
-      const { properties } = parseExpressionAt(`{${property}}`, 0, ALONE) as ObjectExpression;
-      const { value } = properties[0] as Property;
-      if ('params' in value) return value;
-    } catch {
-      // It has the other form, or neither.
-    }
-  }
-  return undefined;
-}
-
-/** The syntax tree as text. It is equal on Node and Deno, which each take the types out in their own way. */
-export function syntaxOf(text: string): string {
-  return JSON.stringify(treeOfFunction(text) ?? text, (field, value: unknown) => {
-    if (LAYOUT.has(field)) return undefined;
-    // Node leaves a semicolon in the place of some types.
-    if (Array.isArray(value)) return value.filter((node: Node | null) => node?.type !== 'EmptyStatement') as unknown;
-    return typeof value === 'bigint' ? String(value) : value;
-  });
-}
 
 /** How many arguments a function takes after `db`. Unlike its `length`, that includes those with defaults. */
 export function parametersOf(text: string): number {

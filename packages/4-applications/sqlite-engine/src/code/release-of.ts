@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
+import { type MigrationList, type Release, wordsOf } from '@flotilla/machine/internal';
 import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
-import { type MigrationList, type Release, wordsOf } from '@flotilla/tenants/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
-import { parametersOf, syntaxOf } from './function-text.js';
+import { parametersOf } from './function-text.js';
 import { formerIdOf } from '../migrations/former-release-id.js';
-import type { OwnFiles } from './own-files.js';
-import { sourceTokensOf } from './source-tokens.js';
+import { type OwnFiles, sourceTokensOf, syntaxOf } from '@flotilla/source-files/internal';
 
 /** What a program tells about its code, besides its functions. */
 export interface CodeOrigin {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { RELEASE_IDS_FROM } from '@flotilla/protocol/internal';
-import { readablePathOf } from '../code/readable-files.js';
+import { readablePathOf } from '@flotilla/source-files/internal';
 
 const TOKEN =
   /\s+|\/\/[^\n]*|\/\*[^]*?\*\/|('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[^]|[^`\\])*`|[\p{L}\p{N}_$]+|\.{3}|=>|[^])/gu;

@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type MigrationChoice, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
+import type { MigrationScript } from '@flotilla/machine/internal';
+import { type MigrationChoice, tenantName } from '@flotilla/tenants/internal';
 import { IN_MEMORY, openNative } from '../connection/node-sqlite.js';
 import { TenantConnection } from '../connection/tenant-connection.js';
 import type { TenantMigrations } from './tenant-migrations.js';

@@ -1,7 +1,7 @@
 // SQLite drops the triggers of a table with the table. Drizzle Kit and Prisma change a table by putting a new one in
 // its place, and know nothing of its triggers. A full-text index or an audit log would then stand still in silence.
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { MigrationList, MigrationScript } from '@flotilla/tenants/internal';
+import type { MigrationList, MigrationScript } from '@flotilla/machine/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { quoted } from '../sql/tokens.js';
 import { migratedInMemory } from './empty-database.js';

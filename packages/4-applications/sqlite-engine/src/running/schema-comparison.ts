@@ -1,13 +1,8 @@
 // In the trial of a deploy, the copy of an old tenant must end with the schema of a new one. Otherwise the release
 // would work for new tenants, and fail for old ones.
 import { invalidConfig, isFlotillaError } from '@flotilla/errors/internal';
-import {
-  compareHistory,
-  type MigrationScript,
-  type RunSpec,
-  SCHEMAS_DIFFER,
-  tenantName,
-} from '@flotilla/tenants/internal';
+import { compareHistory, type MigrationScript } from '@flotilla/machine/internal';
+import { type RunSpec, SCHEMAS_DIFFER, tenantName } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { identityOf } from '../schema-changes/migration-identities.js';
 import { type SchemaPart, type SchemaParts, schemaPartsOf } from '../schema-changes/schema-parts.js';

@@ -1,14 +1,13 @@
 import { invalidConfig } from '@flotilla/errors/internal';
-import { BoundedCache } from '@flotilla/runtime/internal';
 import {
   compareHistory,
-  compareTenantHistory,
   conflictText,
   type MigrationIdentity,
   type MigrationList,
-  type MigrationChoice,
   type MigrationScript,
-} from '@flotilla/tenants/internal';
+} from '@flotilla/machine/internal';
+import { BoundedCache } from '@flotilla/runtime/internal';
+import { compareTenantHistory, type MigrationChoice } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import { baselineTooHigh, runElsewhere } from '../schema-changes/foreign-histories.js';
 import { brokenReferences, checkDrop, checkNoWorse } from '../schema-changes/foreign-keys.js';

@@ -1,4 +1,5 @@
-import { checkAgainst, checkRenames, type DeployRecord, withDeploy } from '@flotilla/tenants/internal';
+import { type DeployRecord, withDeploy } from '@flotilla/machine/internal';
+import { checkAgainst, checkRenames } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
 import { differsInOrder } from '../running/empty-database.js';
 import { TenantMigrations } from '../running/tenant-migrations.js';

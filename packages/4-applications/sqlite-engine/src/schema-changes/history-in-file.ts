@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite';
-import type { MigrationIdentity } from '@flotilla/tenants/internal';
+import type { MigrationIdentity } from '@flotilla/machine/internal';
 import { identityOf } from './migration-identities.js';
 
 const HAS_HISTORY = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = 'flotilla_migrations'";

@@ -1,4 +1,4 @@
-import { compareHistory } from '@flotilla/tenants/internal';
+import { compareHistory } from '@flotilla/machine/internal';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { migrationOf } from './migration-files.js';

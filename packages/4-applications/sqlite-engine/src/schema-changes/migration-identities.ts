@@ -1,7 +1,7 @@
 // Derives from the text of a migration what `compareHistory` knows it by.
 import { createHash } from 'node:crypto';
 import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
-import type { MigrationIdentity, MigrationList, MigrationScript } from '@flotilla/tenants/internal';
+import type { MigrationIdentity, MigrationList, MigrationScript } from '@flotilla/machine/internal';
 import { kindOf, tableOf } from '../sql/statement-kind.js';
 import { nameOf, tokensOf } from '../sql/tokens.js';
 import type { Migration } from './migration-files.js';

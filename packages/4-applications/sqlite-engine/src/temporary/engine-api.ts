@@ -2,7 +2,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineFolders } from '@flotilla/storage';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import type { KeptTenants, keepTenants, TenantRunner } from '@flotilla/tenants/internal';
+import type { keepTenants, TenantRunner } from '@flotilla/tenants/internal';
 import type { SqliteDefinition } from '../database-api.js';
 
 export type { Database, SqliteDefinition } from '../database-api.js';
@@ -46,7 +46,6 @@ export interface LoadedDatabase {
 }
 
 export interface TemporaryMember {
-  readonly accepted: KeptTenants['accepted'];
   /** From now on, it changes no tenant's file. */
   crash(): void;
   /** Closes its tenants. Call it once its node has stopped, also after a crash. */

@@ -14,9 +14,8 @@ export async function startMember(folder: TemporaryFolder, parts: TemporaryParts
     if (hasCrashed) throw failed('write', folder.path, 'the process has crashed');
   };
   const disk = checkedDisk(folder.disk, checkAlive);
-  const { accepted } = keepTenants(parts.groups, parts.runtime, { ...parts, disk, databases });
+  keepTenants(parts.groups, parts.runtime, { ...parts, disk, databases });
   return {
-    accepted,
     crash: () => void (hasCrashed = true),
     stop: () => databases.forEach(({ runner }) => runner.stop()),
   };

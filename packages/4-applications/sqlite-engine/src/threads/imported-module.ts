@@ -4,8 +4,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { createRequire, registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { ResolvedImport } from '../code/own-files.js';
-import { readablePathOf } from '../code/readable-files.js';
+import { readablePathOf, type ResolvedImport } from '@flotilla/source-files/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 
 /** The loader of tsx, among the flags of Node: by its name, or by the URL that its command passes. */

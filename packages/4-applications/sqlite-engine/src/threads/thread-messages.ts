@@ -1,6 +1,6 @@
 // What a member and its threads say to each other. A thread answers each question before it reads the next message.
 import type { Chunk, LoadSpec, Run, RunSpec, VacuumSpec } from '@flotilla/tenants/internal';
-import type { ResolvedImport } from '../code/own-files.js';
+import type { ResolvedImport } from '@flotilla/source-files/internal';
 import type { EngineSettings } from '../running/tenant-engine.js';
 
 /** The `workerData` of a thread. It answers with its `Names` once it has imported the module. */

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { badArgument, check, invalidArgument, PATH, POSITIVE, record } from '@flotilla/errors/internal';
-import { databaseMachine } from '@flotilla/machine/internal';
+import { databaseMachine, filesCalling, releaseNameOf } from '@flotilla/machine/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import {
@@ -17,7 +17,6 @@ import type { DatabaseDefinition, DefinedDatabase, WithCheckedNames } from './te
 
 /** A tenant with some tables needs this much, and a change of a larger one could not be read from its WAL. */
 const TENANT_BYTES = { least: 65_536, most: 32 * 2 ** 30 };
-const RELEASE_LENGTH_MAX = 128;
 
 /**
  * Defines a machine whose instances are SQLite databases on disk, called tenants. Give the result to `replicate`, in
@@ -41,6 +40,14 @@ export function defineDatabase<
 >(
   definition: DatabaseDefinition<Commands, Queries> & WithCheckedNames<Names, EffectNames>,
 ): DefinedDatabase<Commands, Queries> {
+  return databaseOf(definition, filesCalling(defineDatabase));
+}
+
+/** @param definedIn See `filesCalling` @throws {FlotillaError} InvalidArgument, InvalidConfig */
+export function databaseOf<Commands extends SqlFunctions, Queries extends SqlFunctions>(
+  definition: DatabaseDefinition<Commands, Queries>,
+  definedIn: readonly string[],
+): DefinedDatabase<Commands, Queries> {
   const { schemas } = record('definition', definition);
   const { migrations, commands, queries = {}, tenantBytesMax = TENANT_BYTES_DEFAULT } = definition;
   const code = { migrations, commands, queries };
@@ -51,9 +58,14 @@ export function defineDatabase<
   if (Object.keys(schemas ?? {}).some((name) => Object.hasOwn(commands, name) || Object.hasOwn(queries, name)))
     throw invalidArgument('schemas', 'a database has no schemas. Check the arguments at the start of each function');
   const module = urlOf(definition.module);
-  const release = releaseNameOf(definition.release);
+  // A module that is spread into the definition may export something else under this name, such as a table.
+  const release = ['string', 'number'].includes(typeof definition.release)
+    ? releaseNameOf(definition.release)
+    : undefined;
   const source: DatabaseSource = {
     tenantBytesMax,
+    release,
+    module,
     async load() {
       const [checked, threadSource] = [await tenantDefinitionOf(code, parsePath), await loadThreadSource()];
       const pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
@@ -61,7 +73,8 @@ export function defineDatabase<
       return (scratch, share) => new SqliteScheduler({ ...settings, scratch: `${scratch}/`, share });
     },
   };
-  return databaseMachine({ ...code, effects: definition.effects }, source) as DefinedDatabase<Commands, Queries>;
+  const { effects, plainData } = definition;
+  return databaseMachine({ ...code, effects, plainData }, source, definedIn) as DefinedDatabase<Commands, Queries>;
 }
 
 /** @throws {FlotillaError} InvalidArgument */
@@ -69,14 +82,6 @@ export function checkTenantBytes(bytes: number): void {
   check('tenantBytesMax', bytes, POSITIVE);
   const { least, most } = TENANT_BYTES;
   if (bytes < least || bytes > most) throw badArgument('tenantBytesMax', `be from ${least} to ${most}`, bytes);
-}
-
-/** A module that is spread into the definition may export something else under this name, such as a table. */
-function releaseNameOf(release: unknown): string | undefined {
-  const name = typeof release === 'string' || typeof release === 'number' ? String(release) : '';
-  if (name.length > RELEASE_LENGTH_MAX)
-    throw badArgument('release', `have at most ${RELEASE_LENGTH_MAX} characters`, name);
-  return name === '' ? undefined : name;
 }
 
 function urlOf(module: URL | string | undefined): string | undefined {

@@ -1,5 +1,5 @@
 import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
-import type { EffectContext, Effects, Machine, Member, TenantCopies } from '@flotilla/machine/internal';
+import type { EffectContext, Effects, Machine, Member, PlainData, TenantCopies } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
@@ -37,6 +37,11 @@ export interface DatabaseDefinition<
    * with different names have different releases, also where Flotilla sees no change in your code.
    */
   readonly release?: string | undefined;
+  /**
+   * The arguments whose keys are data, such as `{ submit: [0] }` for the answers of a form. During a deploy, older code
+   * then runs such a call, although no earlier call has had those keys.
+   */
+  readonly plainData?: PlainData | undefined;
   /** No command may make a tenant larger than this, unless it only deletes (default 4 GiB). */
   readonly tenantBytesMax?: number;
 }

@@ -1,7 +1,7 @@
 // Timers are not in a tenant's file. After a `copyFrom` that brings none, its rows may wait for timers in vain.
 import type { BasicCalls } from '@flotilla/client/internal';
 import { decodeHead, WORK_SUFFIX } from '@flotilla/machine-format/internal';
-import type { Release } from '../deploys/release.js';
+import type { Release } from '@flotilla/machine/internal';
 import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
 

@@ -3,9 +3,8 @@
 import type { InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
 import type { PendingMigration } from '@flotilla/machine';
-import type { MigrationIdentity } from '../deploys/migration-identity.js';
+import type { MigrationIdentity, MigrationList } from '@flotilla/machine/internal';
 import { compareTenantHistory } from '../migrations/renamed-migrations.js';
-import type { MigrationList } from '../deploys/release.js';
 import { sendAdminWrite } from './admin-requests.js';
 
 /** So many characters of a migration's SQL are shown. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DeployRecord } from './deploy-record.js';
+import type { DeployRecord } from '@flotilla/machine/internal';
 import { withoutUnusedMigrations } from './deploy-rules.js';
 
 test('a reverted migration stops counting once no tenant has it, and no member runs it', () => {

@@ -1,9 +1,16 @@
 // Which changes of the migrations one deploy may make. Each tenant has run another part of the earlier releases, so a
 // change is refused if any such part would end with a skipped or doubled migration, or with another schema.
 import { invalidConfig } from '@flotilla/errors/internal';
-import { type DeployRecord, recordedMigrationsOf } from './deploy-record.js';
-import { compareHistory, conflictText, type MigrationIdentity, UNLESS_IT_DAMAGES } from './migration-identity.js';
-import type { MigrationScript, Release } from './release.js';
+import {
+  compareHistory,
+  conflictText,
+  type DeployRecord,
+  type MigrationIdentity,
+  type MigrationScript,
+  recordedMigrationsOf,
+  type Release,
+  UNLESS_IT_DAMAGES,
+} from '@flotilla/machine/internal';
 
 /** Ends the errors that a developer meets by editing a migration, or by switching branches. */
 export const ADVICE_FOR_DEVELOPERS =

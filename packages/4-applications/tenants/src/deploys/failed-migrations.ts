@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { TenantAddress } from '../leader/jobs.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { DatabaseMember } from '../tenant-member.js';
-import type { Deploys } from './deploys.js';
+import type { Deploys } from '@flotilla/machine/internal';
 import { failuresPathOf, readFailures, type SavedFailure, writeFailures } from './failure-file.js';
 
 /** Beyond this many tenants, the oldest failures are forgotten. */

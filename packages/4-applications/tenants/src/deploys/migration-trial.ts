@@ -12,7 +12,7 @@ import { SCHEMAS_DIFFER } from '../leader/runner.js';
 import { copyOfTenant } from '../admin/admin-requests.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { ADVICE_FOR_DEVELOPERS } from './deploy-rules.js';
-import { UNLESS_IT_DAMAGES } from './migration-identity.js';
+import { UNLESS_IT_DAMAGES } from '@flotilla/machine/internal';
 
 /** So many tenants are tried, and at most so many more for their schemas. They are chosen among so many. */
 const SAMPLE = { size: 5, forSchemas: 10, among: 10_000 };

@@ -1,16 +1,15 @@
 // The name of a database is part of the key of each tenant. Under another name it would start empty, and take writes.
 import type { FlotillaClient } from '@flotilla/client';
 import { invalidConfig, shown } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, DEPLOY_RECORD_PREFIX, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE, RECORD_PREFIXES } from '@flotilla/protocol/internal';
 import type { DatabaseMember } from '../tenant-member.js';
-import type { DeployRecord } from './deploy-record.js';
-import type { Release } from './release.js';
+import type { DeployRecord, Release } from '@flotilla/machine/internal';
 
 /**
  * For the first deploy of a database. Rejects with InvalidConfig if the program lacks another database that has tenants
  * and one of the same migrations.
  *
- * @param names Those of all databases of the program
+ * @param names Those of all machines of the program
  */
 export async function checkNotRenamed(
   client: FlotillaClient,
@@ -19,8 +18,9 @@ export async function checkNotRenamed(
   names: readonly string[],
 ): Promise<void> {
   const ids = new Set(migrations.flatMap(({ id, otherIds }) => [id, ...otherIds]));
-  for await (const pair of client.scan({ prefix: DEPLOY_RECORD_PREFIX }, { keyspace: DIRECTORY_KEYSPACE, signal })) {
-    const [name, record] = [pair.keyText().slice(DEPLOY_RECORD_PREFIX.length), pair.json<DeployRecord>()];
+  const prefix = RECORD_PREFIXES.database.deploys;
+  for await (const pair of client.scan({ prefix }, { keyspace: DIRECTORY_KEYSPACE, signal })) {
+    const [name, record] = [pair.keyText().slice(prefix.length), pair.json<DeployRecord>()];
     // `MachineTable` guards the name `default`, also for typed machines.
     if (names.includes(name) || name === DEFAULT_MACHINE) continue;
     const isAlike = record.migrations.some(({ id }) => ids.has(id)) || record.migrations.length + ids.size === 0;

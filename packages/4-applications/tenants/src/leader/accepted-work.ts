@@ -4,14 +4,21 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   type CommandOrigin,
   dueTimers,
+  type MigrationList,
   type RanBatch,
   type Replayed,
   type TenantQueue,
   waitAfter,
 } from '@flotilla/machine/internal';
-import { isEndlessCall, isRefusal, staleRun, type Steps, throwIfRefused } from '@flotilla/machine-format/internal';
+import {
+  callOf,
+  isEndlessCall,
+  isRefusal,
+  staleRun,
+  type Steps,
+  throwIfRefused,
+} from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import type { MigrationList } from '../deploys/release.js';
 import { tenantName } from '../format/tenant-errors.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { lacksSpace } from './batches.js';
@@ -145,8 +152,9 @@ export class AcceptedWork {
   }
 
   /** For a call that this member's code cannot take. Rejects if it hands the group to a member with other code. */
-  async #offerToOthers({ group }: TenantAddress, call: Call): Promise<void> {
-    await this.#parts.admit(group, [[call, {}]]).catch((error: unknown) => {
+  async #offerToOthers({ group }: TenantAddress, { name }: Call): Promise<void> {
+    // With its arguments, the call would be recorded as one that this member's release knows.
+    await this.#parts.admit(group, [[callOf(name, []), {}]]).catch((error: unknown) => {
       if (!isFlotillaError(error, 'InvalidArgument')) throw error;
     });
   }

@@ -5,7 +5,7 @@ import { exceedsWriteBudget, isFlotillaError, toFlotillaError, withOutcome } fro
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
-import type { MigrationList } from '../deploys/release.js';
+import type { MigrationList } from '@flotilla/machine/internal';
 import type { Replicas } from '../replica/replicas.js';
 import { type CallsOfCaller, notesOf, type ReadJob, type TenantAddress, type WriteJob } from './jobs.js';
 import { changedMeanwhile, instanceOf, isUnchanged, type PreparedTenant } from './prepared-tenant.js';

@@ -1,5 +1,6 @@
 import { internalError, invalidConfig, notReady } from '@flotilla/errors/internal';
 import { callOf, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { CanaryCounts } from '@flotilla/machine/internal';
 import { expect, test } from 'vitest';
 import { CallMeter, type MeteredCalls } from './call-meter.js';
 
@@ -20,14 +21,14 @@ function metered() {
     changed()
   );
   const member = {
-    rollout,
     database: 'shop',
     runtime: { now: () => 0 },
     runner: { code: { commands: ['f'], queries: ['f'] } },
     usage: { countCall: () => undefined },
     work: () => work,
   };
-  return { meter: new CallMeter(member as never), counted, setCanary };
+  const canary = new CanaryCounts(rollout as never);
+  return { meter: new CallMeter(member as never, canary), canary, counted, setCanary };
 }
 
 test.for([
@@ -59,16 +60,16 @@ test('a refusal after the run counts only for a call that has returned', () => {
 });
 
 test('calls and failures are counted from the beginning of a hold until its end', () => {
-  const { meter, setCanary } = metered();
+  const { meter, canary, setCanary } = metered();
   const run = { outcomes: [[returned(1)], [failureOutcome(CRASH)]] };
   meter.record('a', twoOf('commands'), run);
   setCanary({ groups: [4] });
   meter.record('a', twoOf('commands'), run);
   setCanary({ groups: [3, 4] });
   meter.refusedAfterRun(twoOf('commands'), run);
-  expect(meter.canaryCounts).toEqual({ calls: 2, failures: 2 });
+  expect(canary.counts).toEqual({ calls: 2, failures: 2 });
   setCanary({ groups: [3, 4] }, ['bad']);
-  expect(meter.canaryCounts).toEqual({ calls: 0, failures: 0 });
+  expect(canary.counts).toEqual({ calls: 0, failures: 0 });
   setCanary(undefined);
-  expect(meter.canaryCounts).toBeUndefined();
+  expect(canary.counts).toBeUndefined();
 });

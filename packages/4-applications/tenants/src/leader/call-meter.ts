@@ -1,6 +1,7 @@
 import { reportEvent } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
+import type { CanaryCounts } from '@flotilla/machine/internal';
 import { publicKeyOf } from '../format/tenant-record.js';
 import type { DatabaseMember } from '../tenant-member.js';
 import { isRefusal } from './refusals.js';
@@ -30,23 +31,13 @@ export interface MeteredWatch extends RunWatch {
 /** Counts and times the calls of one database, and logs those that are slow or meet an error of SQLite. */
 export class CallMeter {
   readonly #member: DatabaseMember;
+  readonly #canary: CanaryCounts;
   /** By event and function. `until` is by the monotonic clock. */
   readonly #quiet = new Map<string, { readonly until: number; skipped: number }>();
 
-  /** The calls since an operator began to hold the next release. Undefined while none is held. */
-  canaryCounts: { calls: number; failures: number } | undefined;
-
-  constructor(member: DatabaseMember) {
+  constructor(member: DatabaseMember, canary: CanaryCounts) {
     this.#member = member;
-    const { rollout } = member;
-    let withdrawnCount = 0;
-    rollout.onChange(() => {
-      const { canary, withdrawn } = rollout.record;
-      // After a withdrawal, the stable release is compared with the next canary.
-      const kept = withdrawn.length === withdrawnCount ? this.canaryCounts : undefined;
-      withdrawnCount = withdrawn.length;
-      this.canaryCounts = canary && (kept ?? { calls: 0, failures: 0 });
-    });
+    this.#canary = canary;
   }
 
   record(key: string, spec: MeteredCalls, run: Pick<Run, 'outcomes' | 'calls'>): void {
@@ -74,7 +65,7 @@ export class CallMeter {
     const [call, outcome] = [first && callsOf(kind, first)[0], outcomes[0]?.[0]];
     if (!this.#isCounted(call) || outcome === undefined || !isReturned(outcome)) return;
     this.#member.work().countRefusal(this.#member.database, call.kind);
-    if (this.canaryCounts !== undefined) this.canaryCounts.failures++;
+    this.#canary.refused();
   }
 
   watch(key: string, spec: MeteredCalls, given: RunWatch): MeteredWatch {
@@ -116,10 +107,7 @@ export class CallMeter {
     const [{ database, node, usage, work }, { name, kind }] = [this.#member, call];
     work().countRun(database, kind, ms, hasSucceeded);
     usage.countCall(database, key, ms);
-    if (this.canaryCounts !== undefined) {
-      this.canaryCounts.calls++;
-      if (!hasSucceeded) this.canaryCounts.failures++;
-    }
+    this.#canary.ran(hasSucceeded);
     if (ms < SLOW_MS && sqlError === undefined) return;
     const fields = { database, key: publicKeyOf(key) ?? '', function: name };
     if (ms >= SLOW_MS)

@@ -6,6 +6,7 @@ import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
 import {
   digestOf,
   type InstanceAddress,
+  leads,
   LongPolls,
   pauseAfter,
   type Poll,
@@ -15,7 +16,7 @@ import { isReturned } from '@flotilla/machine-format/internal';
 import type { Batch } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { headOfTenant } from '../format/tenant-record.js';
-import { leads, type TenantMember } from '../tenant-member.js';
+import type { TenantMember } from '../tenant-member.js';
 import type { QueryNotes } from './jobs.js';
 
 /**

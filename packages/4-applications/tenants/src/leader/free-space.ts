@@ -1,9 +1,10 @@
 import { flag, list, nothing, optional, struct, varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
 import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
+import { leads } from '@flotilla/machine/internal';
 import { CHUNK_LIMITS } from '../format/change-encoder.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { leads, type TenantMember } from '../tenant-member.js';
+import type { TenantMember } from '../tenant-member.js';
 
 /** What a large change may still write on each of some members. */
 export interface Claim {

@@ -1,6 +1,5 @@
 import { notReady } from '@flotilla/errors/internal';
-import { addressOfStored, type StoredInstance } from '@flotilla/machine/internal';
-import type { MigrationList } from '../deploys/release.js';
+import { addressOfStored, type MigrationList, type StoredInstance } from '@flotilla/machine/internal';
 import { storedKeyOfTenant, type TenantRecord } from '../format/tenant-record.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantAddress } from './jobs.js';

@@ -1,8 +1,13 @@
 // What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
-import type { CommandOrigin, WorkFacts, RecordedActions } from '@flotilla/machine/internal';
+import type {
+  CommandOrigin,
+  MigrationIdentity,
+  MigrationList,
+  RecordedActions,
+  Release,
+  WorkFacts,
+} from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import type { MigrationIdentity } from '../deploys/migration-identity.js';
-import type { MigrationList, Release } from '../deploys/release.js';
 import type { TenantPaths } from '../files/tenant-paths.js';
 import type { Chunk } from '../format/change-encoder.js';
 import type { TenantRecord } from '../format/tenant-record.js';

@@ -1,11 +1,9 @@
 import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership, servicesOf, type WriteBudget } from '@flotilla/cluster/internal';
 import { invalidConfig, invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
-import type { WorkFacts, TenantWork } from '@flotilla/machine/internal';
+import type { Deploys, MigrationList, TenantWork, WorkFacts } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import type { Deploys } from '../deploys/deploys.js';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
-import type { MigrationList } from '../deploys/release.js';
 import { nameOfMachine, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
@@ -69,7 +67,7 @@ export class TenantOperations {
   constructor(member: DatabaseMember, { mending, deploys, space, proposer }: RunParts, tenantBytesMax: number) {
     this.#deploys = deploys;
     this.#member = member;
-    this.#meter = new CallMeter(member);
+    this.#meter = new CallMeter(member, deploys.canary);
     this.#checks = new FileChecks(member, mending);
     this.space = space;
     this.#limits = new SizeLimits(this.space, tenantBytesMax);
@@ -103,10 +101,6 @@ export class TenantOperations {
   }
 
   /** See `CallMeter`. */
-  get canaryCounts(): CallMeter['canaryCounts'] {
-    return this.#meter.canaryCounts;
-  }
-
   /** @throws {FlotillaError} NotReady */
   get work(): TenantWork {
     return this.#member.work();
@@ -220,7 +214,6 @@ export class TenantOperations {
       watch.rejected(error);
       throw error;
     });
-    if (ran.recorded !== undefined) this.#member.noteOrdered(tenant.group, ran.recorded.actions);
     const countRefusal = (): void => this.#meter.refusedAfterRun(calls, ran);
     const log = (payload: Payload): Promise<boolean> =>
       ran.log(payload).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-import { compareHistory, type Comparison, type MigrationIdentity, verdictOn } from '../deploys/migration-identity.js';
+import { compareHistory, type Comparison, type MigrationIdentity, verdictOn } from '@flotilla/machine/internal';
 
 /**
  * `compareHistory` for the history of a tenant. Flotilla 0.9 let a team rename a migration that was marked as edited,

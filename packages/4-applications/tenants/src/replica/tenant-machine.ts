@@ -81,14 +81,6 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     return this.replica?.hasLongRun === true;
   }
 
-  get barredLeaders(): readonly number[] {
-    return this.replica?.barredLeaders ?? [];
-  }
-
-  get unfitLeaders(): readonly number[] {
-    return this.replica?.unfitLeaders ?? [];
-  }
-
   get partialSnapshots(): PartialSnapshots | undefined {
     const bases = this.#host.bases;
     if (bases === undefined) return undefined;

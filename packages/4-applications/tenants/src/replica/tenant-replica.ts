@@ -46,10 +46,6 @@ export class TenantReplica {
   hasLongRun: boolean = false;
   /** Whether its disk is near the reserve, as last seen. */
   wantsShortLog: boolean = false;
-  /** The other members that decline to lead its group. */
-  unfitLeaders: readonly number[] = [];
-  /** Those whose release is withdrawn, or held to other groups. */
-  barredLeaders: readonly number[] = [];
   /**
    * The `filesRevision` of its last checkpoint. See `PartialSnapshots`. A power cut during the installation of a
    * snapshot loses later changes, and the log that could replay them.

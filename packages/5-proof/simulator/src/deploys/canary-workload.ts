@@ -7,6 +7,7 @@ import { groupOfTenant, settledFileOf } from '../tenants/tenant-copies.js';
 import { type TenantMembers, UNEXPECTED } from '../tenants/tenant-workload.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import { type CanaryCalls, destructiveRelease, FUNCTION_KINDS, type FunctionKind, STABLE } from './canary-releases.js';
+import type { Release } from './releases.js';
 import { Rollout } from './rollout.js';
 import { checkEntries, type Select, type SentEntry } from './tenant-checks.js';
 
@@ -17,7 +18,7 @@ const TIMES = { timeouts: [2_000, 10_000], patient: 60_000, poll: 200, pauseMax:
 export class CanaryWorkload implements Workload {
   readonly undecided: number = 0;
   operations = 0;
-  readonly rollout: Rollout;
+  readonly rollout: Rollout<Release>;
   readonly #context: WorkloadContext;
   readonly #members: TenantMembers;
   readonly #runtime: Runtime;

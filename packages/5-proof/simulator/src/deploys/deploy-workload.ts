@@ -5,7 +5,7 @@ import { violated } from '../invariants/invariant.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
 import { groupOfTenant, settledFileOf } from '../tenants/tenant-copies.js';
 import { type TenantMembers, UNEXPECTED } from '../tenants/tenant-workload.js';
-import { drawReleases, FIRST_RELEASE, type Feature, type Release, type ReleaseCalls } from './releases.js';
+import { drawReleases, type Feature, FIRST_RELEASE, type Release, type ReleaseCalls } from './releases.js';
 import { Rollout } from './rollout.js';
 import { checkEntries, checkRuns, schemaOf, type Select, type SentEntry } from './tenant-checks.js';
 
@@ -29,7 +29,7 @@ const TIMES = { timeouts: [2_000, 10_000], probe: 60_000, retry: 100, pauseMax: 
 export class DeployWorkload implements Workload {
   readonly undecided: number = 0;
   operations = 0;
-  readonly rollout: Rollout;
+  readonly rollout: Rollout<Release>;
   readonly #context: WorkloadContext;
   readonly #members: TenantMembers;
   readonly #releases: readonly Release[];
@@ -44,7 +44,7 @@ export class DeployWorkload implements Workload {
     this.#context = context;
     this.#members = members;
     this.#releases = releases ?? drawReleases(context.prng.fork('releases'));
-    this.rollout = new Rollout(context.cluster, members.processes);
+    this.rollout = new Rollout(context.cluster, members.processes, FIRST_RELEASE);
   }
 
   observe(): void {

@@ -9,6 +9,7 @@ import { violated } from '../invariants/invariant.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
 import { type TenantMembers, UNEXPECTED } from '../tenants/tenant-workload.js';
 import { HAS_NEW_ARGUMENT, type JobCalls, PERIOD_MS, THROWS, WORKS } from './job-releases.js';
+import type { Release } from './releases.js';
 import { Rollout } from './rollout.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -24,7 +25,7 @@ const NO_WAL = { position: 18, bytes: Uint8Array.of(1, 1) };
 export class MistakeWorkload implements Workload {
   readonly undecided: number = 0;
   operations = 0;
-  readonly rollout: Rollout;
+  readonly rollout: Rollout<Release>;
   readonly #context: WorkloadContext;
   readonly #runtime: Runtime;
   readonly #backups: (readonly Uint8Array[])[] = [];

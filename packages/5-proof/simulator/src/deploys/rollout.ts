@@ -1,9 +1,20 @@
 import { delay } from '@flotilla/runtime';
 import { violated } from '../invariants/invariant.js';
-import type { TenantProcess } from '../tenants/tenant-process.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { FIRST_RELEASE, type Release } from './releases.js';
+
+/** A release of any application. */
+export interface RolledRelease {
+  readonly name: string;
+  readonly isBad: boolean;
+  readonly code: object;
+}
+
+/** The process of a member. `verdict` is the result of the check of its release, once there is one. */
+export interface CheckedProcess {
+  readonly code: object | undefined;
+  readonly verdict: 'accepted' | Error | undefined;
+}
 
 /** How often the operator looks at a member, and its pause between two releases (virtual ms). */
 const TIMES = { poll: 200, between: 1_000 };
@@ -12,22 +23,18 @@ const TIMES = { poll: 200, between: 1_000 };
  * An operator who gives each release to one member after another, and waits until that one is ready. If the member
  * refuses the release, it gets the previous one back, and no other member gets the new one.
  */
-export class Rollout {
+export class Rollout<Release extends RolledRelease> {
   /** The good releases that members have been given, in their order. */
   readonly history: Release[];
   /** The last one that has reached all members. A new computer starts with it. */
   current: Release;
   readonly #cluster: SimulatedCluster;
-  readonly #processes: ReadonlyMap<string, TenantProcess>;
+  readonly #processes: ReadonlyMap<string, CheckedProcess>;
   /** The computers that have been given the next release. */
   readonly #given = new Map<string, Release>();
   #state: 'running' | 'paused' | 'finishing' = 'running';
 
-  constructor(
-    cluster: SimulatedCluster,
-    processes: ReadonlyMap<string, TenantProcess>,
-    first: Release = FIRST_RELEASE,
-  ) {
+  constructor(cluster: SimulatedCluster, processes: ReadonlyMap<string, CheckedProcess>, first: Release) {
     this.history = [first];
     this.current = first;
     this.#cluster = cluster;
@@ -72,7 +79,7 @@ export class Rollout {
   async roll(release: Release): Promise<void> {
     this.history.push(release);
     const next = (): SimulatedNode | undefined =>
-      [...this.#cluster.nodes.values()].find(({ name }) => !this.#given.has(name));
+      [...this.#cluster.nodes.values()].find(({ name }) => this.#given.get(name) !== release);
     for (let node = next(); node !== undefined; node = next()) await this.give(node, release);
     this.current = release;
     this.#given.clear();
@@ -96,7 +103,7 @@ export class Rollout {
   /** Restarts a computer unless it runs its release, and waits for the verdict, also while it is down. */
   async #untilChecked(node: SimulatedNode): Promise<void> {
     const [cluster, { name }] = [this.#cluster, node];
-    for (let stopped: TenantProcess | undefined; cluster.nodes.get(name) === node;) {
+    for (let stopped: CheckedProcess | undefined; cluster.nodes.get(name) === node;) {
       const [process, release] = [this.#processes.get(name), this.releaseFor(name)];
       if (this.#state !== 'paused' && node.state === 'running' && !node.isPaused && process !== undefined) {
         if (process.code !== release.code) {
@@ -124,7 +131,7 @@ export class Rollout {
   }
 }
 
-function checkVerdict(member: string, { name, isBad }: Release, verdict: 'accepted' | Error): void {
+function checkVerdict(member: string, { name, isBad }: RolledRelease, verdict: 'accepted' | Error): void {
   if (isBad && verdict === 'accepted') violated('bad-release-stops', `${member} has accepted the release "${name}"`);
   if (!isBad && verdict !== 'accepted')
     violated('good-release-passes', `${member} has refused the release "${name}": ${verdict.message}`);

@@ -149,6 +149,7 @@ export class TypedRehearsal {
     const timers = { timers: 0, timersSet: this.#timersSet, timerOf };
     const { name, hasReceiver } = watched;
     const circumstances = {
+      machine: name,
       key: call.key,
       caller: undefined,
       now: this.#now,

@@ -1,4 +1,4 @@
-import { type MachinesByName, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { deploysOf, machinesByName, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import type { Gateway } from '@flotilla/gateway';
 import { type SqliteDefinition, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { StoredPoints } from '../backups/stored-points.js';
@@ -46,11 +46,12 @@ function restoringWith(engine: TemporaryEngine): Bank['withRestored'] {
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
     const { groups } = storesOfMachines(machinesByName({ machines }), { client, printsFailures: false });
+    deploysOf(groups, { client });
     const loaded = DATABASES.map(
       async (name) => [name, await engine.loadDatabase(machines[name] as object as SqliteDefinition)] as const,
     );
     const databases = new Map(await Promise.all(loaded));
-    const parts = { groups, runtime, databases, client, markFolder: () => Promise.resolve() };
+    const parts = { groups, runtime, databases, markFolder: () => Promise.resolve() };
     const member = await engine.startMember(folder, parts);
     try {
       return await withRestoredCopy(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulate, type SimulateOptions } from '../simulate.js';
-import { canarySubject, deploySubject, mistakeSubject } from './deploy-subject.js';
+import { canarySubject, deploySubject, machineDeploySubject, mistakeSubject } from './deploy-subject.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -36,4 +36,10 @@ test.for([3, 5])('on %i members, only the canary runs a held release, and no ten
   const result = await simulate({ ...PLAN, nodes, subject: await canarySubject(), seeds: { from: 1, to: 3 } });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect(result.counts.get('canary: withdrawn')).toBe(3);
+});
+
+test.for([3, 5])('a typed machine on %i members deploys and goes back, and loses no value', async (nodes) => {
+  const result = await simulate({ ...PLAN, nodes, subject: machineDeploySubject(), seeds: { from: 1, to: 2 } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('release: the last version')).toBe(2);
 });

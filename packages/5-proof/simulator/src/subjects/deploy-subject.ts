@@ -1,5 +1,7 @@
 import { CanaryWorkload } from '../deploys/canary-workload.js';
 import { DeployWorkload } from '../deploys/deploy-workload.js';
+import { LedgerProcess } from '../deploys/ledger-process.js';
+import { LedgerWorkload } from '../deploys/ledger-workload.js';
 import { MistakeWorkload } from '../deploys/mistake-workload.js';
 import type { Release } from '../deploys/releases.js';
 import type { Subject } from './subject.js';
@@ -31,4 +33,24 @@ export function canarySubject(): Promise<Subject> {
     releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
     workload: (context, members) => (workload = new CanaryWorkload(context, members)),
   });
+}
+
+/** Members with a typed machine, which get a release with a new property, go back, and get a new version. */
+export function machineDeploySubject(): Subject {
+  const processes = new Map<string, LedgerProcess>();
+  let workload: LedgerWorkload;
+  return {
+    raisesLevelAtOnce: true,
+    application: {
+      open(life) {
+        const process = new LedgerProcess(life, workload.rollout.releaseFor(life.node));
+        processes.set(life.node, process);
+        return process;
+      },
+    },
+    workload(context) {
+      processes.clear();
+      return (workload = new LedgerWorkload(context, processes));
+    },
+  };
 }

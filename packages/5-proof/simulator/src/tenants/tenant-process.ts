@@ -4,7 +4,7 @@ import { invariant, isFlotillaError } from '@flotilla/errors';
 import type { Gateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { machineStatus } from '@flotilla/kv/internal/endpoint';
-import { isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { deploysOf, isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { SqliteDefinition, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
@@ -79,13 +79,13 @@ export class TenantProcess implements ApplicationInstance {
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
     const { groups } = storesOfMachines(machines, { client, printsFailures: false });
+    const deploys = deploysOf(groups, { client: isChecked ? client : undefined });
     const tenants = keepTenants(groups, this.#life.runtime, {
       disk: this.#disk,
       databases,
       markFolder: () => Promise.resolve(),
-      client: isChecked ? client : undefined,
     });
-    tenants.accepted.then(
+    deploys.accepted.then(
       () => (this.verdict = 'accepted'),
       (error: unknown) => {
         if (isFlotillaError(error, 'InvalidConfig')) this.verdict = error;
@@ -103,7 +103,7 @@ export class TenantProcess implements ApplicationInstance {
     const node = await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
     opened.resolve(ofGateway);
     const code = databases.get(DEFAULT_MACHINE)?.runner.code;
-    this.#caller = code && ownTenants({ name: DEFAULT_MACHINE, code, client, node: () => node.nodeId });
+    this.#caller = code && ownTenants({ name: DEFAULT_MACHINE, code, client, ...deploys.callerOf(DEFAULT_MACHINE) });
     return node;
   }
 

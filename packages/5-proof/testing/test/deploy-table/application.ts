@@ -6,6 +6,7 @@ import { pathToFileURL } from 'node:url';
 import type { TenantTypes } from '@flotilla/client';
 import { databaseMachine, machinesByName } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import { codeFilesOf } from '@flotilla/source-files/internal';
 import {
   type Database,
   type SqliteDefinition,
@@ -48,13 +49,15 @@ export async function buildRelease(root: string, row: Row, release: 'earlier' | 
   let path = placeSources(folder, row.place, sourcesOf(row, edit));
   if (edit === 'a minified bundle') path = bundle(path);
   const { code, imports } = load(path);
+  const module = row.module === 'with module' ? pathToFileURL(path).href : undefined;
   const engine = await loadEngine();
   const database = await engine.loadDatabase(code, undefined, {
-    ...(row.module === 'with module' && { module: pathToFileURL(path).href, imports }),
+    ...(module !== undefined && { module, imports }),
     ...(row.release === 'with release' && { release }),
   });
-  const machines = machinesByName({ machine: databaseMachine(code, {}) });
-  return { machines, databases: new Map([[DEFAULT_MACHINE, database]]), engine };
+  const machine = databaseMachine(code, {}, [path]);
+  const files = new Map([[DEFAULT_MACHINE, codeFilesOf(machine, module)]]);
+  return { machines: machinesByName({ machine }), databases: new Map([[DEFAULT_MACHINE, database]]), engine, files };
 }
 
 /** @param edit Undefined for the earlier release */

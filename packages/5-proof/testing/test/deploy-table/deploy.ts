@@ -1,5 +1,6 @@
 // Each row deploys an edit to one member, and takes it back. Two things hold in every row: no acknowledged call loses a
-// value, and a call that both releases make is not refused, if it has ever been made before.
+// value, and a call that both releases make is not refused, if it has ever been made before. Only a function that
+// changes beside a migration may be refused for its own release.
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +13,7 @@ import type { LocalCode } from '../../src/local-code.js';
 import type { LocalNode } from '../../src/local-node.js';
 import { buildRelease, type Payment, type Shop } from './application.js';
 import { Members } from './members.js';
-import { hasNewValue, type Row } from './rows.js';
+import { hasNewValue, needsNewCode, type Row } from './rows.js';
 
 /** In virtual ms. */
 const TIMES = { pause: 5_000, row: 600_000 };
@@ -21,15 +22,23 @@ const TIMES = { pause: 5_000, row: 600_000 };
 class Payer {
   readonly #acknowledged = new Map<string, Payment[]>();
   #lastId = 0;
+  /** The commands that some tenants may refuse now. */
+  mayRefuse: (name: 'pay' | 'tip') => boolean = () => false;
 
   /** Makes the calls that both releases make. Rejects if one is refused, or if a tenant has lost a value. */
-  async makeUnchangedCalls(tenants: Tenants<Shop>, keys: readonly string[]): Promise<void> {
+  async makeUnchangedCalls(tenants: Tenants<Shop>, reader: Tenants<Shop>, keys: readonly string[]): Promise<void> {
     for (const key of keys) {
       const tenant = tenants.of(key);
-      await this.#pay(key, {}, (payment) => tenant.pay(payment));
-      await this.#pay(key, {}, ({ id, amount }) => tenant.tip(id, amount));
-      const stored = (await tenant.list({ from: 0 })).map((row) => ({ ...row, currency: row.currency ?? undefined }));
-      expect(stored, `the payments of ${key}`).toEqual(this.#acknowledged.get(key));
+      const unlessAllowed = (name: 'pay' | 'tip') => (error: unknown) => {
+        if (!this.mayRefuse(name) || !isFlotillaError(error, 'InvalidArgument')) throw error;
+      };
+      await this.#pay(key, {}, (payment) => tenant.pay(payment)).catch(unlessAllowed('pay'));
+      await this.#pay(key, {}, ({ id, amount }) => tenant.tip(id, amount)).catch(unlessAllowed('tip'));
+      const stored = (await (this.mayRefuse('tip') ? reader : tenants).of(key).list({ from: 0 })).map((row) => ({
+        ...row,
+        currency: row.currency ?? undefined,
+      }));
+      expect(stored, `the payments of ${key}`).toEqual(this.#acknowledged.get(key) ?? []);
     }
   }
 
@@ -68,9 +77,13 @@ async function deploy(row: Row, runtime: Runtime, earlier: LocalCode, later: Loc
     (one, other) => members.groupsOf(one).length - members.groupsOf(other).length,
   ) as [LocalNode, LocalNode];
   const callerOn = async (member: LocalNode): Promise<Tenants<Shop>> =>
-    row.caller === 'a client' ? await members.tenantsOfClient() : members.tenantsOf(member);
+    row.caller === 'a client' ? await members.tenantsOfClient() : await members.tenantsOf(member);
   const makeUnchangedCalls = async (some: readonly string[]): Promise<void> =>
-    payer.makeUnchangedCalls(await callerOn(row.caller === 'an old member' ? old : renewed), some);
+    payer.makeUnchangedCalls(
+      await callerOn(row.caller === 'an old member' ? old : renewed),
+      await members.tenantsOf(old),
+      some,
+    );
 
   // Only one group meets the calls, and no member keeps them in its memory.
   await makeUnchangedCalls(keys.slice(0, 1));
@@ -80,6 +93,7 @@ async function deploy(row: Row, runtime: Runtime, earlier: LocalCode, later: Loc
   // The second deploy shows that the first one has not left its new calls behind for the earlier release.
   for (let deploys = 0; deploys < 2; deploys++) {
     await members.restart(renewed, later);
+    payer.mayRefuse = (name) => row.members === 5 && row.caller !== 'an old member' && needsNewCode(row, name);
     await makeUnchangedCalls(keys);
     // The program of an old member has no new calls.
     await payer.makeNewCalls(await callerOn(renewed), keys, row);
@@ -87,6 +101,7 @@ async function deploy(row: Row, runtime: Runtime, earlier: LocalCode, later: Loc
     expect(members.groupsOf(renewed).length < keys.length, 'a group lacks the new member').toBe(row.members === 5);
     await delay(runtime, TIMES.pause);
     await members.restart(renewed, earlier);
+    payer.mayRefuse = () => false;
     await makeUnchangedCalls(keys);
   }
 }

@@ -1,11 +1,9 @@
 import { FlotillaClient, type Tenants } from '@flotilla/client';
 import { CLUSTER_LEVEL } from '@flotilla/cluster';
-import { invariant } from '@flotilla/errors';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { LoadedDatabase } from '@flotilla/sqlite-engine/internal/temporary';
-import { headOfTenant, ownTenants, type TenantRunner } from '@flotilla/tenants/internal';
+import { headOfTenant } from '@flotilla/tenants/internal';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import type { LocalCode } from '../../src/local-code.js';
 import { MemoryDisk } from '../../src/local-disk.js';
@@ -15,12 +13,11 @@ import type { Shop } from './application.js';
 const [GROUPS, REPLICAS] = [3, 3];
 const POLL_MS = 100;
 
-/** The nodes of a `LocalCluster`, with what that class lacks: calls that carry the release of their member. */
+/** The nodes of a `LocalCluster`, whose releases have the files that a real member reads. */
 export class Members implements AsyncDisposable {
   readonly all: readonly LocalNode[];
   readonly #runtime: Runtime;
   readonly #network: MemoryNetwork;
-  readonly #runners = new Map<LocalNode, TenantRunner>();
   #client: FlotillaClient | undefined;
 
   constructor(runtime: Runtime, size: number) {
@@ -44,21 +41,15 @@ export class Members implements AsyncDisposable {
   /** Resolves once the member is ready, and has accepted the release. */
   async restart(member: LocalNode, release: LocalCode): Promise<void> {
     const [runtime, { name, address }] = [this.#runtime, member];
-    const database = release.databases.get(DEFAULT_MACHINE) as LoadedDatabase;
-    const startRunner: LoadedDatabase['startRunner'] = async (...given) => {
-      const runner = await database.startRunner(...given);
-      this.#runners.set(member, runner);
-      return runner;
-    };
     await member.drainAndStop(runtime);
-    member.machine = { ...release, databases: new Map([[DEFAULT_MACHINE, { ...database, startRunner }]]) };
+    member.machine = release;
     await member.start(() => ({
       config: { nodeName: name, listen: [address], seeds: this.#seeds, numGroups: GROUPS, replicationFactor: REPLICAS },
       transports: [this.#network.transport(name, { runtime })],
       runtime,
     }));
     await member.node.node.whenReady();
-    await member.node.tenants?.accepted;
+    await member.node.deploys?.accepted;
   }
 
   get #seeds(): string[] {
@@ -80,10 +71,9 @@ export class Members implements AsyncDisposable {
   }
 
   /** The tenants as the program of a running member calls them. */
-  tenantsOf(member: LocalNode): Tenants<Shop> {
-    const [{ gateway, node }, code] = [member.node, this.#runners.get(member)?.code];
-    invariant(gateway !== undefined && code !== undefined, 'each member has a database');
-    return ownTenants({ name: DEFAULT_MACHINE, code, client: (call) => gateway.client(call), node: () => node.nodeId });
+  async tenantsOf(member: LocalNode): Promise<Tenants<Shop>> {
+    const client = await member.node.gateway!.client();
+    return member.callerOf(DEFAULT_MACHINE, () => client) as Tenants<Shop>;
   }
 
   async tenantsOfClient(): Promise<Tenants<Shop>> {

@@ -71,14 +71,12 @@ function isReadByHelper(edit: Row['edit']): boolean {
   );
 }
 
-/**
- * Without `release`, members may miss two changes. One is a helper's without `module`, and a wrapper turns its command
- * into a helper. The other is that of a public package that keeps its version, which no edit here makes.
- */
-function mayStayUnnoticed(row: Row): boolean {
-  const seesOnlyFunctions = row.module === 'without module' && row.release === 'without release';
-  const isHidden = isReadByHelper(row.edit) || (row.functions === 'wrapped' && hasNewValue(row));
-  return seesOnlyFunctions && isHidden && row.column === 'no new column';
+/** Whether the later release adds a migration, and a word to the text of this function. Older code then refuses it. */
+export function needsNewCode({ edit, column, functions }: Row, name: 'pay' | 'tip'): boolean {
+  if (column === 'no new column') return false;
+  if (edit === 'a minified bundle') return true;
+  const changesPay = ['an added check', 'a refactoring', 'a new argument', 'a property that the command reads'];
+  return name === 'pay' && functions === 'plain' && changesPay.includes(edit);
 }
 
 function allCombinations(): Row[] {
@@ -101,9 +99,7 @@ export function rowsWithEachPair(): Row[] {
   while (missing.size > 0) {
     const wanted = Object.entries(REGRESSIONS[rows.length] ?? {});
     const best = all
-      .filter(
-        ({ row }) => !mayStayUnnoticed(row) && wanted.every(([name, choice]) => row[name as keyof Row] === choice),
-      )
+      .filter(({ row }) => wanted.every(([name, choice]) => row[name as keyof Row] === choice))
       .map((each) => ({ ...each, gain: each.pairs.filter((pair) => missing.has(pair)).length }))
       .reduce((one, other) => (other.gain > one.gain ? other : one));
     if (best.gain === 0) throw new Error(`no row may have these pairs: ${[...missing].join('; ')}`);

@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import { wishesOf } from '../../host/group/leader-wishes.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import { RaftLoop } from '../../host/raft-loop/raft-loop.js';
@@ -51,7 +52,7 @@ export function newDataPlane(options: DataPlaneOptions, peers: Peers): RaftLoop 
       view,
       peers,
       onEvent,
-      wishesOf: (group) => groups.set.get(group)?.machine.runningAhead,
+      wishesOf: (group) => wishesOf(groups.set.get(group)),
     }),
     rebuildPeers: { requests: options.requests, holdersOf: (group) => holdersOf(view.state, group, peers) },
     onRoom: (error) => onEvent(roomEvent(error)),

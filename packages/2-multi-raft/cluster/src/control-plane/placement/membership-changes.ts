@@ -2,6 +2,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
 import { confChangeInvalid, groupNotFound, notLeader } from '../../host/errors.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
+import { wishesOf } from '../../host/group/leader-wishes.js';
 import type { MembershipAnswer, MembershipCommand } from '../control/member-requests.js';
 import { quorumLost } from '../metadata/cluster-errors.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -63,7 +64,7 @@ async function handOver(
     const peer = progress?.get(voter);
     return peer?.recentlyActive === true ? peer.match : -1;
   };
-  const unfit = host.set.get(group)?.machine.runningAhead?.unfitLeaders ?? [];
+  const unfit = wishesOf(host.set.get(group)).unfitLeaders;
   const rankOf = (voter: number): number => Number(matchOf(voter) >= 0 && !unfit.includes(voter));
   const [to] = others.toSorted((a, b) => rankOf(b) - rankOf(a) || matchOf(b) - matchOf(a));
   if (to === undefined) {

@@ -8,8 +8,8 @@ import {
 } from '@flotilla/raft-core';
 import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { LeaderWishes } from '../../host/group/leader-wishes.js';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
-import type { RunningAhead } from '../../host/running-ahead.js';
 import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP } from '../control/member-requests.js';
 import type { Peers } from '../control/peers.js';
@@ -21,8 +21,6 @@ type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' 
   /** What the machine of a group says about its leader, if it says anything. */
   readonly wishesOf: (group: number) => LeaderWishes | undefined;
 };
-
-type LeaderWishes = Pick<RunningAhead, 'hasLongWork' | 'unfitLeaders' | 'barredLeaders'>;
 
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.

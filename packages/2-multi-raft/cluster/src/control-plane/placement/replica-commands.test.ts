@@ -18,8 +18,8 @@ test('a transfer that a third node wins is not reported as done', async () => {
 
 test.each([{ hasLongWork: true }, { unfitLeaders: [2] }])(
   'a leader with %j refuses only a transfer that is optional',
-  async (runningAhead) => {
-    const set = new Map([[1, { machine: { runningAhead } }]]);
+  async (wishes) => {
+    const set = new Map([[1, { machine: { runningAhead: wishes }, unfit: wishes }]]);
     const groups = {
       set,
       transferLeadership: async () => undefined,
@@ -33,6 +33,6 @@ test.each([{ hasLongWork: true }, { unfitLeaders: [2] }])(
 );
 
 test('no transfer goes to a node that is barred from the group', async () => {
-  const set = new Map([[1, { machine: { runningAhead: { barredLeaders: [2] } } }]]);
+  const set = new Map([[1, { machine: {}, unfit: { barredLeaders: [2] } }]]);
   await expect(transferTo({ set } as never, { group: 1, to: 2 }, {})).rejects.toMatchObject({ code: 'NotReady' });
 });

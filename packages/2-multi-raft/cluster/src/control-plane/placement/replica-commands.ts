@@ -2,6 +2,7 @@ import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { wrongLeader } from '../../host/errors.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
+import { wishesOf } from '../../host/group/leader-wishes.js';
 import type { ControlContext } from '../control/control-context.js';
 import {
   CATCH_UP,
@@ -26,10 +27,10 @@ export async function transferTo(
   { group, to, isOptional }: TransferCommand,
   wait: WaitOptions,
 ): Promise<void> {
-  const all = groups.set.get(group)?.machine.runningAhead;
+  const all = wishesOf(groups.set.get(group));
   const wishes = isOptional === true ? all : undefined;
   if (wishes?.hasLongWork === true) throw notReady(`the leader of group ${group} would lose long work`);
-  if (wishes?.unfitLeaders.includes(to) === true || all?.barredLeaders?.includes(to) === true)
+  if (wishes?.unfitLeaders.includes(to) === true || all.barredLeaders?.includes(to) === true)
     throw notReady(`node ${to} declines to lead group ${group}`);
   await groups.transferLeadership(group, to, wait);
   const { leader } = groups.status(group);

@@ -22,6 +22,7 @@ import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
 import type { GroupLimits, GroupTiming } from './group-options.js';
 import { GroupRequests, type RequestsHost } from './group-requests.js';
+import type { UnfitLeaders } from './leader-wishes.js';
 import { LostLog } from './lost-log.js';
 import { isQuiesceMessage, Quiescence } from './quiescence.js';
 import { ReadLease } from './read-lease.js';
@@ -64,6 +65,8 @@ export class Group {
   readonly limits: GroupLimits;
   /** Whether the group is in the dirty list. Only `GroupSet` sets this. */
   dirty = false;
+  /** See `MemberServices.noteUnfitLeaders`. */
+  unfit: UnfitLeaders | undefined;
   readonly host: GroupOwner;
   readonly #timing: GroupTiming;
   readonly #tickMs: number;

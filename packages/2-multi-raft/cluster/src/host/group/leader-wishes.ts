@@ -1,0 +1,19 @@
+import type { Group } from './group.js';
+
+/** The nodes that should not lead a group, as the program on this node has last said. */
+export interface UnfitLeaders {
+  /** The nodes that could not serve all of the group now. */
+  readonly unfitLeaders: readonly number[];
+  /** Those of them that an operator keeps from running the group. It must keep a voter that is not among them. */
+  readonly barredLeaders?: readonly number[];
+}
+
+/** What speaks against a change of a group's leader. */
+export interface LeaderWishes extends UnfitLeaders {
+  /** See `RunningAhead`. */
+  readonly hasLongWork: boolean;
+}
+
+export function wishesOf(group: Pick<Group, 'machine' | 'unfit'> | undefined): LeaderWishes {
+  return { unfitLeaders: [], ...group?.unfit, hasLongWork: group?.machine.runningAhead?.hasLongWork === true };
+}

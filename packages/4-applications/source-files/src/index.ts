@@ -1,0 +1,2 @@
+// Programs do not import this package. What the others need is in internal.ts.
+export {};

@@ -269,6 +269,7 @@ function withClocks(
     stepClock: (ms: number) => void,
     slowDownPeer: () => void,
     stepOtherPeer: (ms: number) => void,
+    cutOffLeader: (ms: number) => Promise<void>,
   ) => Promise<void>,
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
@@ -303,6 +304,11 @@ function withClocks(
       (ms) => leader.own.stepWallClock(ms),
       slowDownPeer,
       (ms) => other!.own.stepWallClock(ms),
+      async (ms) => {
+        for (const peer of [slow!, other!]) network.disconnect(leader.name, peer.name);
+        await delay(runtime, ms);
+        for (const peer of [slow!, other!]) network.reconnect(leader.name, peer.name);
+      },
     );
   };
   return world.settle(run());
@@ -337,6 +343,43 @@ test.each([0, -20_000])(
       expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
     }),
 );
+
+test('a command waits for the voters if the clock of its leader jumps while they cannot answer', () =>
+  withClocks(3, async (one, runtime, stepClock, _slowDownPeer, _stepOtherPeer, cutOffLeader) => {
+    await one.pad(1);
+    const healed = cutOffLeader(300);
+    await delay(runtime, 50);
+    stepClock(7_200_000);
+    await Promise.all([one.set(1_000, 'a'), healed]);
+    stepClock(-7_200_000);
+    await delay(runtime, 2_500);
+    expect(await one.rung()).toEqual(['a']);
+  }));
+
+test('the first command of a leader with a wrong clock waits for the slow voter that decides', () =>
+  withClocks(3, async (one, runtime, stepClock, slowDownPeer) => {
+    slowDownPeer();
+    stepClock(7_200_000);
+    expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(1_000);
+  }));
+
+test('a follower whose clock is behind delays no timer, although the other follower is far away', () =>
+  withClocks(3, async (one, runtime, _stepClock, slowDownPeer, stepOtherPeer) => {
+    await one.set(1_000, 'a');
+    slowDownPeer();
+    stepOtherPeer(-7_200_000);
+    await delay(runtime, 3_000);
+    expect(await one.rung()).toEqual(['a']);
+  }));
+
+test('a timer for a time that has passed keeps that time, whatever the clock of its member says', () =>
+  withClocks(1, async (one, runtime, stepClock) => {
+    stepClock(7_200_000);
+    await Promise.all([one.at(runtime.wallClock() - 1, 'ring', 'passed', 0), one.at(0, 'ring', 'at once', 0)]);
+    stepClock(-7_200_000);
+    await delay(runtime, 1_500);
+    expect((await one.rung()).toSorted()).toEqual(['at once', 'passed']);
+  }));
 
 test('on a single member, this.now waits out a small step back, and follows the correction of a wrong clock', () =>
   withClocks(1, async (one, runtime, stepClock) => {

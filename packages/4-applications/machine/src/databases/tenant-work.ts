@@ -123,7 +123,7 @@ export class TenantWork {
   /** It reads one key. @param stored The key of the tenant's record */
   factsOf(store: KvStore, stored: string, database: string): WorkFacts {
     const head = workHeadIn(store, stored);
-    const nowMs = timeAfter(head.timeMs, this.#parts.clock.nowMs());
+    const nowMs = timeAfter(head.timeMs, this.#parts.clock.checkedMs());
     return {
       nowMs,
       timersSet: nextTimerNumber(head, nowMs),
@@ -223,7 +223,7 @@ export class TenantWork {
     const refusal = growthRefusal(groups.quota, tenant.group, false);
     if (refusal !== undefined && saved.length > RESTORED_AT_FULL_QUOTA_BYTES) throw refusal;
     const base = workHeadIn(tenant.store, tenant.address.stored);
-    const next = { id: ++this.#lastId, timeMs: timeAfter(base.timeMs, clock.nowMs()) };
+    const next = { id: ++this.#lastId, timeMs: timeAfter(base.timeMs, clock.checkedMs()) };
     return restoredWork(tenant, decodeSavedWork(saved), base, next);
   }
 

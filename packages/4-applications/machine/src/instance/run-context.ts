@@ -67,7 +67,8 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        const atMs = Math.max(now, msOf(at, now));
+        // A time that has passed is kept. Raised to that of a clock that is ahead, it would make the timer late.
+        const atMs = Math.max(0, msOf(at, now));
         const call = storedCallOf(command, args);
         const notes = {
           argumentsTaken: argumentsTaken(parametersOfCommand(commands[command] as object).read, args),

@@ -307,7 +307,7 @@ export class BatchRunner {
   ): Circumstances {
     const { caller, sender, dueTimer, argumentsVersion } = origin;
     const now = Math.max(
-      timeAfter(changes.timeMs, this.#clock.nowMs()),
+      timeAfter(changes.timeMs, this.#clock.checkedMs()),
       dueTimer === undefined ? 0 : timeOfTimer(dueTimer),
     );
     const { timers } = changes;

@@ -129,7 +129,7 @@ export class MachineHandler {
       committed: new CommittedStates(former.stateOf),
       jobs,
       walks: (this.#walks = new KeyWalks(jobs)),
-      clock: new CheckedClock(node, runtime),
+      clock: new CheckedClock(node, runtime, (group) => leadership.leads(group)),
       meter: new RunMeter(machines.keys(), runtime, (machine) => member.deploys()?.typed.get(machine)?.deploys.canary),
       tracing: new Tracing(options.openTelemetry),
       lists: new EntryLists(member),

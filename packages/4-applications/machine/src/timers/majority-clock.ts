@@ -1,10 +1,14 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { readWallClocks } from '@flotilla/kv/internal/endpoint';
+import type { ClockReadings } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
+import { readVoterClocks } from '../replica/voter-clocks.js';
 
-/** A reading is used for this long, and waits this long for voters beyond a majority (ms). */
+/** A reading is used for this long (ms). */
 const VALID_MS = 1_000;
-const PATIENCE_MS = 50;
+/** A wall clock that has moved this far against the monotonic one was set (ms). */
+const JUMP_MS = 50;
+/** If the clock of a voter would delay timers by more than this, the slow voters are asked too (ms). */
+const DELAY_MS_MAX = 1_000;
 
 /** The time that the wall clocks of most voters of a group have reached. So one wrong clock runs no timer early. */
 export class MajorityClock {
@@ -26,7 +30,7 @@ export class MajorityClock {
     const { wallClockMs = 0, at = -Infinity, skewMs = 0 } = this.#reading ?? {};
     const ageMs = runtime.now() - at;
     // If this node's clock was set, those of the others may have been too.
-    const hasJumped = Math.abs(runtime.wallClock() - runtime.now() - skewMs) > PATIENCE_MS;
+    const hasJumped = Math.abs(runtime.wallClock() - runtime.now() - skewMs) > JUMP_MS;
     if (ageMs < VALID_MS && !hasJumped) return wallClockMs + ageMs;
     if (!this.#isReading) this.#read(ready);
     return undefined;
@@ -34,19 +38,19 @@ export class MajorityClock {
 
   #read(ready: () => void): void {
     this.#isReading = true;
-    readWallClocks(
-      { node: this.#node, runtime: this.#runtime, time: this.#runtime },
-      this.#group,
-      PATIENCE_MS,
-      (readings) => {
-        this.#isReading = false;
-        if (readings === undefined) return;
-        const { voters, clocks, now } = readings;
-        const latestFirst = voters.map((voter) => clocks.get(voter)?.lowMs ?? 0).sort((one, other) => other - one);
-        const skewMs = this.#runtime.wallClock() - this.#runtime.now();
-        this.#reading = { wallClockMs: latestFirst[voters.length >> 1] ?? 0, at: now, skewMs };
-        ready();
-      },
-    );
+    const runtime = this.#runtime;
+    const needsAll = (readings: ClockReadings): boolean => reachedMs(readings) < runtime.wallClock() - DELAY_MS_MAX;
+    readVoterClocks({ node: this.#node, runtime, group: this.#group }, needsAll, (readings) => {
+      this.#isReading = false;
+      if (readings === undefined) return;
+      const skewMs = runtime.wallClock() - runtime.now();
+      this.#reading = { wallClockMs: reachedMs(readings), at: readings.now, skewMs };
+      ready();
+    });
   }
+}
+
+function reachedMs({ voters, clocks }: ClockReadings): number {
+  const latestFirst = voters.map((voter) => clocks.get(voter)?.lowMs ?? 0).sort((one, other) => other - one);
+  return latestFirst[voters.length >> 1] ?? 0;
 }

@@ -6,7 +6,10 @@ import type { EffectCall, Linked, MessageTo, TimerCall } from '@flotilla/machine
 /** What a column can hold. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
-/** What a parameter can be. A boolean is stored as 1 or 0, and any view of bytes as a blob. */
+/**
+ * What a parameter can be. A boolean is stored as 1 or 0, and any view of bytes as a blob. `undefined`, NaN and text
+ * with half of a surrogate pair are refused.
+ */
 export type SqlInput = SqlValue | boolean | ArrayBufferView | ArrayBuffer;
 
 /** The values for the `?` of a statement. An object before them has those for its named parameters. */
@@ -120,7 +123,10 @@ export interface Database<Code = unknown, Receivers = unknown> {
   transactionSync<Result>(work: () => Result): Result;
   /** As `ctx.storage.sql` of a Durable Object, and so also for `drizzle(db)` of `drizzle-orm/durable-sqlite`. */
   readonly sql: {
-    /** Runs one or several statements. The parameters and the cursor belong to the last one. */
+    /**
+     * Runs one or several statements. The parameters and the cursor belong to the last one. A blob in a row is an
+     * ArrayBuffer.
+     */
     exec<Row = Record<string, unknown>>(sql: string, ...parameters: SqlParameters): SqlCursor<Row>;
     /** In bytes. */
     readonly databaseSize: number;

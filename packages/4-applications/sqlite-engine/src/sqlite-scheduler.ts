@@ -22,6 +22,7 @@ import { checkTriggers } from './running/lost-triggers.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { connectionNameOf, type EngineSettings, TenantEngine } from './running/tenant-engine.js';
 import { ThreadPool } from './threads/thread-pool.js';
+import { checkMigrationTexts } from './schema-changes/migration-texts.js';
 
 /** Without a module, so many threads load files. */
 const LOADING_THREADS = { usual: 2, most: 2 };
@@ -94,6 +95,7 @@ export class SqliteScheduler implements TenantRunner {
       release: releaseOf(migrations.own, functions, this.#origin),
       historyInFile,
       differsInOrder: (order) => differsInOrder(migrations, order),
+      checkTexts: (added) => checkMigrationTexts(migrations.own.migrations.filter((_, at) => added.includes(at))),
       checkTriggers: (added) => checkTriggers(migrations, added),
     };
   }

@@ -15,6 +15,7 @@ import {
 import { isFull } from './running/size-limit.js';
 import { TenantMigrations } from './running/tenant-migrations.js';
 import { checkTenantNames } from './tenant-definition.js';
+import { checkMigrationTexts } from './schema-changes/migration-texts.js';
 
 /** Runs a call when it is its turn. */
 type InTurn = (call: () => unknown) => Promise<unknown>;
@@ -41,6 +42,7 @@ export class TenantsInMemory {
     this.#functions = functions;
     this.#effects = Object.keys(functions.effects ?? {});
     this.#migrations = new TenantMigrations(migrations);
+    checkMigrationTexts(this.#migrations.own.migrations);
     const pages = Math.floor(tenantBytesMax / PAGE_BYTES);
     this.#limit = { pages, quota: 'tenant', pagesAfterDelete: 2 * pages };
   }

@@ -2,6 +2,7 @@ import { check, invalidArgument, shown, TEXT } from '@flotilla/errors/internal';
 import { bytecodeOf } from '../connection/bytecode.js';
 import { configure, type NativeStatement, resultCodeOf } from '../connection/node-sqlite.js';
 import { type Compiled, hasVirtualTables, type PlainConnection } from '../connection/plain-connection.js';
+import { checkBindings, flawOfSql } from '../sql/exact-values.js';
 import {
   argumentsOf,
   type Bindings,
@@ -86,8 +87,8 @@ export class CallStatements {
   /** @throws {FlotillaError} InvalidArgument */
   checkSql(sql: string): void {
     check('sql', sql, TEXT);
-    // SQLite would ignore the rest, and Deno can crash on it.
-    if (sql.includes('\0')) throw invalidArgument('sql', 'SQL must not have a NUL character');
+    const flaw = flawOfSql(sql);
+    if (flaw !== undefined) throw invalidArgument('sql', `${shown(sql)} ${flaw}`);
     this.#checkRunning();
   }
 
@@ -105,6 +106,7 @@ export class CallStatements {
   execute(sql: string, method: Method, bindings: Bindings, options: RunOptions): Executed {
     const compiled = this.compile(sql);
     const { kind, tokens } = compiled;
+    checkBindings(compiled, bindings, options);
     if (kind === 'read') return this.#read(compiled, method, bindings, options);
     if (kind === 'transaction') return this.#asSavepoint(sql, tokens[0]);
     if (kind === 'file') {
@@ -174,6 +176,7 @@ export class CallStatements {
     const { connection, reader } = this.#database;
     const compiled = this.compile(sql);
     if (compiled.kind !== 'read') return this.execute(sql, 'all', bindings, options).rows.values();
+    checkBindings(compiled, bindings, options);
     const statement = configure(reader.statementOfItsOwn(compiled), options, options);
     const readsVirtualTable =
       this.#writes !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);

@@ -37,27 +37,18 @@ export class DurableObjectSql implements Sql {
   }
 }
 
-/** The names in a statement. A parameter `?` has none. */
-interface Names {
-  readonly parameters: readonly (string | undefined)[];
-  readonly columns: readonly string[];
-}
-
 /** A change of the schema makes the connection compile its statements again, so an entry never gets out of date. */
-const knownNames = new WeakMap<Compiled, Names>();
+const knownColumns = new WeakMap<Compiled, readonly string[]>();
 
-function namesOf(compiled: Compiled): Names {
-  const names = knownNames.get(compiled) ?? {
-    parameters: parameterNamesOf(compiled.sql),
-    columns: compiled.statement?.columns().map(({ name }) => name) ?? [],
-  };
-  knownNames.set(compiled, names);
-  return names;
+function columnsOf(compiled: Compiled): readonly string[] {
+  const columns = knownColumns.get(compiled) ?? compiled.statement?.columns().map(({ name }) => name) ?? [];
+  knownColumns.set(compiled, columns);
+  return columns;
 }
 
-/** Each parameter needs a value, also one with a name, and `undefined` is NULL. `node:sqlite` has other rules. */
+/** A parameter with a name also takes its value by position, unlike in `node:sqlite`. */
 function byPosition(compiled: Compiled, given: Bindings): Bindings {
-  const names = namesOf(compiled).parameters;
+  const names = compiled.parameters;
   const isNamed = given.named !== undefined;
   const needed = isNamed ? names.filter((name) => name === undefined).length : names.length;
   if (isNamed ? given.values.length < needed : given.values.length !== needed) {
@@ -67,7 +58,7 @@ function byPosition(compiled: Compiled, given: Bindings): Bindings {
   if (isNamed) return given;
   const values: SqlValue[] = [];
   let named: Map<string, SqlValue> | undefined;
-  for (const [at, value = null] of given.values.entries()) {
+  for (const [at, value] of given.values.entries()) {
     const name = names[at];
     if (name === undefined || name.startsWith('?')) values.push(value);
     else (named ??= new Map()).set(name, value);
@@ -75,21 +66,32 @@ function byPosition(compiled: Compiled, given: Bindings): Bindings {
   return { named, values };
 }
 
+/** Durable Objects return a blob as an ArrayBuffer. `new Float32Array(blob)` reads a Uint8Array as other numbers. */
+function useArrayBuffers(row: unknown[]): void {
+  for (let at = 0; at < row.length; at++) {
+    const value = row[at];
+    if (typeof value !== 'object' || value === null) continue;
+    const { buffer, byteOffset, byteLength } = value as Uint8Array;
+    row[at] = byteLength === buffer.byteLength ? buffer : buffer.slice(byteOffset, byteOffset + byteLength);
+  }
+}
+
 /** The statement runs to its end at once, since only its reader says whether it wants arrays or objects. */
 class Cursor<Row> implements SqlCursor<Row> {
   readonly columnNames: string[];
   readonly rowsWritten: number;
   readonly #sql: string;
-  readonly #rows: ArrayIterator<SqlValue[]>;
+  readonly #rows: ArrayIterator<unknown[]>;
 
   constructor(run: CallStatements, compiled: Compiled, bindings: Bindings) {
     const { sql, kind, hasReturning } = compiled;
-    this.columnNames = [...namesOf(compiled).columns];
+    this.columnNames = [...columnsOf(compiled)];
     // With RETURNING, each changed row gives one row. Otherwise only `run` counts the changes.
     const { rows, changes } = run.execute(sql, kind === 'rows' && !hasReturning ? 'run' : 'all', bindings, AS_ARRAYS);
     this.rowsWritten = kind !== 'rows' ? 0 : hasReturning ? rows.length : Number(changes);
     this.#sql = sql;
-    this.#rows = (rows as SqlValue[][]).values();
+    for (const row of rows as unknown[][]) useArrayBuffers(row);
+    this.#rows = (rows as unknown[][]).values();
   }
 
   get rowsRead(): never {
@@ -121,7 +123,7 @@ class Cursor<Row> implements SqlCursor<Row> {
     return this;
   }
 
-  #objectOf(values: readonly SqlValue[]): Row {
+  #objectOf(values: readonly unknown[]): Row {
     return Object.fromEntries(this.columnNames.map((name, at) => [name, values[at]])) as Row;
   }
 }

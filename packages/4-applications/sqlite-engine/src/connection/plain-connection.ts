@@ -2,7 +2,7 @@ import { FlotillaError, invalidArgument, isError, shown } from '@flotilla/errors
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { limitRefusal } from '../sql/limited-writes.js';
 import { kindOf, type StatementKind } from '../sql/statement-kind.js';
-import { firstToken, tokensOf } from '../sql/tokens.js';
+import { firstToken, parameterNamesOf, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../database-api.js';
 import {
   damaged,
@@ -26,6 +26,8 @@ export interface Compiled {
   /** Undefined for those kinds that would take effect when they are compiled, or that never run. */
   readonly statement: NativeStatement | undefined;
   readonly hasReturning: boolean;
+  /** In the order of their numbers. A plain `?` has no name. */
+  readonly parameters: readonly (string | undefined)[];
 }
 
 /** The cache holds this much SQL, where each statement counts as a little longer than it is. */
@@ -147,6 +149,7 @@ export class PlainConnection {
       tokens,
       statement: statement && this.#checked(statement),
       hasReturning: tokens.includes('returning'),
+      parameters: parameterNamesOf(sql),
     };
     // A pragma may compute its answer when it is compiled.
     if (first !== 'pragma') this.#compiled.set(sql, compiled);

@@ -118,7 +118,7 @@ test.each(['INSERT INTO t VALUES (?)', 'INSERT INTO t VALUES (:a)', 'SELECT ?', 
   async (sql) => {
     const { engine, orderOf } = await newEngine();
     using run = engine.run(orderOf('commands', [['bindUndefined', sql]]));
-    expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'ERR_INVALID_ARG_TYPE' }));
+    expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
   },
 );
 

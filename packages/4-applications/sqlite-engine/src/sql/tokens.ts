@@ -48,6 +48,7 @@ export function* statementsOf(script: string): Generator<string, void, undefined
  * plain `?` has no name, and neither has a number that was skipped.
  */
 export function parameterNamesOf(sql: string): (string | undefined)[] {
+  if (!/[?:@$]/.test(sql)) return [];
   const [statement = ''] = statementsOf(sql);
   const names: (string | undefined)[] = [];
   const known = new Set<string>();

@@ -55,6 +55,9 @@ export class DatabaseCheck implements Examiner {
     const isNew = record !== undefined && isNewDeploy(record, release);
     const tenants = await someTenants(client, member);
     if (record !== undefined && tenants.length > 0) await this.#checkAgainst(client, record);
+    if (isNew) member.runner.code.checkTexts?.(newMigrationsOf(record, release));
+    else if (record === undefined && tenants.length === 0)
+      member.runner.code.checkTexts?.([...release.migrations.keys()]);
     if (isNew) member.runner.code.checkTriggers?.(newMigrationsOf(record, release));
     if (tenants.length === 0) return;
     if (this.#hasPassedTrial) return;

@@ -26,6 +26,8 @@ export interface TenantCode {
    * @throws {FlotillaError} InvalidConfig if one of them rebuilds a table, and thereby loses its triggers
    */
   readonly checkTriggers?: (added: readonly number[]) => void;
+  /** @throws {FlotillaError} InvalidConfig if one of the migrations with these indexes would not do what it says */
+  readonly checkTexts?: (added: readonly number[]) => void;
 }
 
 /** The key of an InvalidConfig from a trial: the migrations have run, but a new tenant would have another schema. */

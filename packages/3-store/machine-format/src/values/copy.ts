@@ -1,10 +1,11 @@
 import type { Steps } from '../stored/steps.js';
+import { type Bytes, copyOfBytes } from './byte-forms.js';
 import { entriesOf } from './entries.js';
 import { type Fields, isObject, type Kind, kindOf, setField } from './value-kind.js';
 
 /** A step of `copyInSteps` copies this many keys and values. */
 const STEP_PARTS = 1_024;
-/** So many bytes of a Uint8Array count as one part. */
+/** So many bytes count as one part. */
 const PART_BYTES = 32;
 
 /** A deep copy of a storable value. It equals what encoding and decoding would give: a tree of this realm's values. */
@@ -19,7 +20,7 @@ export function* copyInSteps<T>(value: T): Steps<T> {
   /** The copy of a container begins empty, and is filled later. */
   const begin = (part: unknown): unknown => {
     const kind = kindOf(part);
-    parts += kind === 'bytes' ? 1 + (part as Uint8Array).length / PART_BYTES : 1;
+    parts += kind === 'bytes' ? 1 + (part as Bytes).byteLength / PART_BYTES : 1;
     const copy = emptyContainer(kind);
     if (copy !== undefined) unfilled.push([part, copy]);
     return copy ?? copyOf(part);
@@ -68,7 +69,7 @@ function copyOfObject(value: object): object {
     case 'date':
       return new Date((value as Date).getTime());
     case 'bytes':
-      return new Uint8Array(value as Uint8Array);
+      return copyOfBytes(value as Bytes);
     default:
       return value;
   }

@@ -1,4 +1,5 @@
 import { equals } from '@flotilla/bytes';
+import { type Bytes, formOf, viewOf } from './byte-forms.js';
 import { type Fields, isObject, kindOf } from './value-kind.js';
 
 /** Whether both would be stored as the same bytes. Only `stored` must be storable. */
@@ -7,7 +8,8 @@ export function isEqual(stored: unknown, other: unknown): boolean {
   const kind = kindOf(stored);
   if (kind !== kindOf(other)) return false;
   if (kind === 'date') return Object.is((stored as Date).getTime(), (other as Date).getTime());
-  if (kind === 'bytes') return equals(stored as Uint8Array, other as Uint8Array);
+  if (kind === 'bytes')
+    return formOf(stored) === formOf(other as Bytes) && equals(viewOf(stored as Bytes), viewOf(other as Bytes));
   if (kind === 'object') {
     const [names, otherNames] = [Object.keys(stored), Reflect.ownKeys(other as object)];
     const isSame = (name: string, at: number): boolean =>

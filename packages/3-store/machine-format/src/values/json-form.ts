@@ -1,4 +1,5 @@
 import { toBase64 } from '@flotilla/bytes/internal';
+import { type Bytes, viewOf } from './byte-forms.js';
 import { kindOf } from './value-kind.js';
 
 /**
@@ -17,7 +18,7 @@ export function jsonFormOf(value: unknown): unknown {
     case 'date':
       return (value as Date).toJSON();
     case 'bytes':
-      return toBase64(value as Uint8Array);
+      return toBase64(viewOf(value as Bytes));
     default:
       return value ?? null;
   }

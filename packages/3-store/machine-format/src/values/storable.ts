@@ -6,7 +6,7 @@ import { leafSize } from './value-size.js';
 /** A smaller container is checked again each time it occurs, which costs less than remembering all of them. */
 const REMEMBERED_FROM_BYTES = 1_024;
 const SHOWN_STEPS_MAX = 12;
-const ADVICE = 'Use plain objects, arrays, Map, Set, Date, Uint8Array and primitives';
+const ADVICE = 'Use plain objects, arrays, Map, Set, Date, Uint8Array, Buffer, ArrayBuffer and primitives';
 
 /** The way to a value: the name of its root, then properties, indexes and the keys of Maps. */
 export type Path = (string | number | { readonly mapKey: unknown })[];

@@ -26,9 +26,11 @@ test('a date keeps its millisecond', async () => {
 
 test('bytes that were read are a copy, also of a Buffer', () => {
   const HostBytes = ((globalThis as { Buffer?: unknown }).Buffer as typeof Uint8Array | undefined) ?? Uint8Array;
-  const stored = HostBytes.from(encodeValue(HostBytes.of(1, 2)));
-  (decodeValue(stored) as Uint8Array).fill(0);
-  expect(decodeValue(stored)).toStrictEqual(Uint8Array.of(1, 2));
+  for (const bytes of [Uint8Array.of(1, 2), HostBytes.of(1, 2)]) {
+    const stored = HostBytes.from(encodeValue(bytes));
+    (decodeValue(stored) as Uint8Array).fill(0);
+    expect(decodeValue(stored)).toStrictEqual(bytes);
+  }
 });
 
 test('keys keep their order, and __proto__ is a key like any other', () => {

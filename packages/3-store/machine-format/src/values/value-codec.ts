@@ -11,6 +11,7 @@ import {
   Tokenizer,
   Type,
 } from 'cborg';
+import { type Bytes, copyOfBytes, formOf, PLAIN, viewOf } from './byte-forms.js';
 import { wtf8Decode, wtf8Encode } from './half-pairs.js';
 import { dateOf, decodePlain, encodePlain, NOT_PLAIN, TAG, TOO_LARGE } from './plain-values.js';
 import { StorableCheck } from './storable.js';
@@ -34,6 +35,8 @@ const ENCODING: EncodeOptions = {
       return [new Token(Type.tag, value < 0n ? TAG.negativeBigint : TAG.bigint), new Token(Type.bytes, bytes)];
     },
     Date: (date: Date) => [new Token(Type.tag, TAG.date), new Token(Type.float, date.getTime() / 1_000)],
+    Uint8Array: bytesTokens,
+    ArrayBuffer: bytesTokens,
     Set: (set: Set<unknown>, _, options) => [new Token(Type.tag, TAG.set), objectToTokens([...set], options)],
     Map: (map: Map<unknown, unknown>, _, options) => [
       new Token(Type.tag, TAG.map),
@@ -51,8 +54,7 @@ const DECODING: DecodeOptions = {
     [TAG.date]: (content) => dateOf(Number(content())),
     [TAG.set]: (content) => new Set(content() as unknown[]),
     [TAG.map]: (content) => new Map(content.entries()),
-    // It changes no value (RFC 8949, section 3.4.6). Stored arguments may have it, and release 0.11 sends it.
-    [TAG.selfDescribed]: (content) => content(),
+    [TAG.selfDescribed]: (content) => markedValueOf(content()),
   },
 };
 
@@ -84,6 +86,23 @@ function subnormalTokens(value: number): Token[] | null {
   // cborg has no token for a float32. Its encoder of negative integers writes the type's first bits, and then -1 - n.
   const type = Object.assign(new Type(Type.negint.major, 'float32', true), { majorEncoded: Type.float.majorEncoded });
   return [new Token(type, -1 - bits)];
+}
+
+/**
+ * The tag `selfDescribed` marks the form of bytes: once for a Buffer, and twice for an ArrayBuffer. It changes no value
+ * for other readers (RFC 8949, section 3.4.6), so the oldest clients read plain bytes. They would refuse a new tag.
+ */
+function bytesTokens(bytes: Bytes): Token[] | null {
+  const form = formOf(bytes) ?? PLAIN;
+  if (form === PLAIN) return null;
+  const marks = Array.from({ length: form }, () => new Token(Type.tag, TAG.selfDescribed));
+  return [...marks, new Token(Type.bytes, viewOf(bytes))];
+}
+
+/** Stored arguments may have the tag before their list, where it means nothing. */
+function markedValueOf(value: unknown): unknown {
+  if (kindOf(value) !== 'bytes') return value;
+  return copyOfBytes(value as Bytes, (formOf(value as Bytes) ?? PLAIN) + 1);
 }
 
 function decodeBigint(content: () => unknown): bigint {

@@ -1,4 +1,4 @@
-import { isBytes } from '@flotilla/errors/internal';
+import { formOf } from './byte-forms.js';
 
 /** What a value is to Flotilla. `other` cannot be stored. */
 export type Kind = 'primitive' | 'object' | 'array' | 'map' | 'set' | 'date' | 'bytes' | 'other';
@@ -20,10 +20,11 @@ export function kindOf(value: unknown): Kind {
   if (prototype === Object.prototype || prototype === null) return 'object';
   if (prototype === Array.prototype) return 'array';
   if (prototype === Map.prototype) return 'map';
+  if (prototype === Uint8Array.prototype) return 'bytes';
   const parent: unknown = Object.getPrototypeOf(prototype);
   if (parent === null) return 'object';
-  if (isBytes(value)) return 'bytes';
-  const kind = KINDS_BY_TAG[Object.prototype.toString.call(value)] ?? 'other';
+  const kind = KINDS_BY_TAG[Object.prototype.toString.call(value)];
+  if (kind === undefined) return formOf(value) === undefined ? 'other' : 'bytes';
   return Object.getPrototypeOf(parent) === null || standsForItsBase(kind, value) ? kind : 'other';
 }
 

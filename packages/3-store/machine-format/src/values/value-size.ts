@@ -1,4 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes/internal';
+import type { Bytes } from './byte-forms.js';
 import { type Fields, isObject, kindOf } from './value-kind.js';
 
 /** A value up to this size is copied, compared and stored as a whole. */
@@ -63,7 +64,7 @@ function objectSize(value: object, limit: number): number {
     case 'date':
       return size + primitiveSize((value as Date).getTime() / 1_000, limit);
     default:
-      return size + (value as Uint8Array).length;
+      return size + (value as Bytes).byteLength;
   }
 }
 

@@ -41,7 +41,7 @@ export function kvPutCommand(): Command {
     keyCommand('put', 'write a key'),
     'delete it after this time, such as 30s or 2h (default: never)',
   )
-    .option('--keep-ttl', 'keep its expiry; --ttl then counts only if it has none')
+    .option('--keep-ttl', 'keep its expiry; --ttl then counts only if it has none, and without --ttl it must exist')
     .addOption(
       new Option('--if-exists', 'only if it exists; otherwise exit with 6').conflicts(['ifMissing', 'ifUnchanged']),
     )

@@ -196,6 +196,11 @@ const GOLDEN = [
     '0340020941070101010c0500020708020708',
   ),
   wholeCommand(
+    'put that needs its key',
+    { keyspace: 1, operation: { ...protocol.putOperation(key, key, { keepTtl: true }), needsKey: true } },
+    '0c01014800020708020708',
+  ),
+  wholeCommand(
     'keyspaceCreate',
     { keyspace: protocol.namedKeyspace(2, 1), operation: { kind: 'keyspaceCreate' } },
     '03118280c080808004',

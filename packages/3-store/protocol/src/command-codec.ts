@@ -7,6 +7,7 @@ import {
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
   LEVEL_9_COMMAND_VERSION,
+  LEVEL_12_COMMAND_VERSION,
   FULL_QUOTA_TAG,
   GUARD_TAG,
   KEY_TIME_TAG,
@@ -146,14 +147,15 @@ export function isKnownVersion(version: number): boolean {
   return (
     (version >= COMMAND_VERSION && version <= LEVEL_4_COMMAND_VERSION) ||
     version === LEVEL_8_COMMAND_VERSION ||
-    version === LEVEL_9_COMMAND_VERSION
+    version === LEVEL_9_COMMAND_VERSION ||
+    version === LEVEL_12_COMMAND_VERSION
   );
 }
 
 /** The error for a command of an unknown version. */
 export function unknownCommandVersion(version: number): FlotillaError<'IncompatibleVersion'> {
-  const message = `a command has format ${version}, this software reads up to ${LEVEL_9_COMMAND_VERSION}; upgrade this node`;
-  return incompatibleVersion(String(LEVEL_9_COMMAND_VERSION), String(version), message);
+  const message = `a command has format ${version}, this software reads up to ${LEVEL_12_COMMAND_VERSION}; upgrade this node`;
+  return incompatibleVersion(String(LEVEL_12_COMMAND_VERSION), String(version), message);
 }
 
 /** Converts the error of a reader whose bytes are not a valid `what`. */

@@ -10,6 +10,7 @@ export const LEVEL_3_COMMAND_VERSION = 3;
 export const LEVEL_4_COMMAND_VERSION = 4;
 export const LEVEL_8_COMMAND_VERSION = 8;
 export const LEVEL_9_COMMAND_VERSION = 9;
+export const LEVEL_12_COMMAND_VERSION = 12;
 
 /** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */
 export const FULL_QUOTA_TAG = 68;

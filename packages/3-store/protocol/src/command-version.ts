@@ -5,6 +5,7 @@ import {
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
   LEVEL_9_COMMAND_VERSION,
+  LEVEL_12_COMMAND_VERSION,
 } from './command-formats.js';
 import { isNamedKeyspace } from './keyspace.js';
 import type { Command, Compare, Operation } from './operation.js';
@@ -28,6 +29,7 @@ export function needsLeases(operation: Command['operation']): boolean {
 function versionOf(operation: Command['operation']): number {
   switch (operation.kind) {
     case 'put':
+      if (operation.needsKey === true) return LEVEL_12_COMMAND_VERSION;
       if (operation.keepsMarks === true) return LEVEL_9_COMMAND_VERSION;
       if (operation.isOfMachine === true) return LEVEL_8_COMMAND_VERSION;
       if (operation.ttlMs !== undefined || operation.keepTtl === true) return LEVEL_3_COMMAND_VERSION;

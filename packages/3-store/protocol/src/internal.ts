@@ -235,6 +235,8 @@ export { GROUP_WIDE_VSHARD, vshardOfCommand, vshardOfRange } from './vshard-of-c
 export { readWatchEvent, WATCH_EVENT_BYTES_MIN, withoutMachines, writeWatchEvent } from './watch-event.js';
 export { sparingReservedKeys } from './wide-deletes.js';
 export { headOfListedForm, listedFormOf, reachOf } from './listing.js';
+export { LEVEL_12_COMMAND_VERSION } from './command-formats.js';
+export { needingKeptKeys } from './kept-expiries.js';
 export { keepingSearchesWhole } from './machine-puts.js';
 export type { Listing } from './operation.js';
 export {

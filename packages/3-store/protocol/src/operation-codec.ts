@@ -6,6 +6,7 @@ import {
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
   LEVEL_9_COMMAND_VERSION,
+  LEVEL_12_COMMAND_VERSION,
 } from './command-formats.js';
 import { CLOCK_ORIGINS } from './key-checkpoint.js';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
@@ -139,7 +140,7 @@ function writePut(writer: ByteWriter, put: PutOperation): void {
   const flags = (put.prevKv ? Flag.PUT_PREV_KV : 0) | (put.ignoreValue ? Flag.PUT_IGNORE_VALUE : 0);
   const ofMachine =
     (put.isOfMachine === true ? Flag.PUT_OF_MACHINE : 0) | (put.keepsMarks === true ? Flag.PUT_KEEPS_MARKS : 0);
-  writeFlagsAndExpiry(writer, flags | ofMachine, put);
+  writeFlagsAndExpiry(writer, flags | ofMachine | (put.needsKey === true ? Flag.PUT_NEEDS_KEY : 0), put);
   writer.varint(put.lease);
   writer.bytes(put.key);
   writer.bytes(put.value);
@@ -292,7 +293,9 @@ function readPut(reader: ByteReader, version: number): PutOperation {
   const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : Flag.HAS_TTL | Flag.KEEP_TTL;
   const machineFlag = version < LEVEL_8_COMMAND_VERSION ? 0 : Flag.PUT_OF_MACHINE;
   const marksFlag = version < LEVEL_9_COMMAND_VERSION ? 0 : Flag.PUT_KEEPS_MARKS;
-  const flags = readFlags(reader, Flag.PUT_PREV_KV | Flag.PUT_IGNORE_VALUE | expiryFlags | machineFlag | marksFlag);
+  const keyFlag = version < LEVEL_12_COMMAND_VERSION ? 0 : Flag.PUT_NEEDS_KEY;
+  const laterFlags = expiryFlags | machineFlag | marksFlag | keyFlag;
+  const flags = readFlags(reader, Flag.PUT_PREV_KV | Flag.PUT_IGNORE_VALUE | laterFlags);
   const expiry = readExpiry(reader, flags);
   const named = reader.varint();
   const lease = named === 0 || version >= LEASE_COMMAND_VERSION ? named : NO_SUCH_LEASE;
@@ -307,6 +310,7 @@ function readPut(reader: ByteReader, version: number): PutOperation {
     ignoreValue: (flags & Flag.PUT_IGNORE_VALUE) !== 0,
     ...((flags & Flag.PUT_OF_MACHINE) !== 0 && { isOfMachine: true }),
     ...((flags & Flag.PUT_KEEPS_MARKS) !== 0 && { keepsMarks: true }),
+    ...((flags & Flag.PUT_NEEDS_KEY) !== 0 && { needsKey: true }),
     ...expiry,
   };
 }

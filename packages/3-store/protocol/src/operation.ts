@@ -91,6 +91,8 @@ export interface PutOperation extends Expiry {
   readonly isOfMachine?: boolean;
   /** Set with it: searches go on while the leader indexes the instance. */
   readonly keepsMarks?: boolean;
+  /** Set by the leader, for `keepTtl` without `ttlMs`: the command fails if the key does not exist. */
+  readonly needsKey?: boolean;
   /** Also returns the previous pair. */
   readonly prevKv: boolean;
   /** Keeps the present value, which must exist; `value` must be empty. */

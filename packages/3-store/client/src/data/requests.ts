@@ -53,8 +53,8 @@ export interface PutOptions extends WriteOptions, Conditions {
   /** Deletes the key this long after the write, in ms; never earlier. Default: it does not expire, even if it did. */
   readonly ttlMs?: number;
   /**
-   * Keeps the key's expiry or lease. `ttlMs` then applies only to a key that has neither. A key that has expired is
-   * missing, so add `ifExists` or `ttlMs`, or it is created again without an expiry.
+   * Keeps the key's expiry or lease. `ttlMs` then applies only to a key that has neither. Without a finite `ttlMs`,
+   * a key that is missing or has expired is refused with InvalidArgument. `ifExists` skips it instead.
    */
   readonly keepTtl?: boolean;
   /** Also returns the previous pair, or the present one if a condition fails. */

@@ -41,7 +41,9 @@ export const KEYSPACE: Optional<string> = optional(NOT_EMPTY, 'A name, or a numb
 export const LOCK_ID: Field<string> = described(NOT_EMPTY, 'The field `lock` of the answer that gave the lock.');
 export const UNDER_LOCK: Optional<string> = optional(NOT_EMPTY, 'Writes only while the lock with this id is held.');
 export const TTL_MS: Optional<number> = optional(integer(1, KEY_TTL_MS_MAX), 'Deletes the key after this time, in ms.');
-export const KEEP_TTL: Optional<boolean> = flag('Keeps an expiry that the key has.');
+export const KEEP_TTL: Optional<boolean> = flag(
+  'Keeps an expiry that the key has. A put without ttlMs then needs the key.',
+);
 export const WITH_TTL: Optional<boolean> = flag('Also reads the time until a key expires.');
 export const CONSISTENCY: Optional<'linearizable' | 'follower' | 'stale'> = optional(
   v.picklist(['linearizable', 'follower', 'stale']),

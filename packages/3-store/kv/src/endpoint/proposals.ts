@@ -11,6 +11,8 @@ import {
   invalidCommand,
   isErrorBody,
   keepingSearchesWhole,
+  LEVEL_12_COMMAND_VERSION,
+  needingKeptKeys,
   REQUEST_BYTES_MAX,
   SHARDED_KEYSPACE,
   sparingReservedKeys,
@@ -242,6 +244,9 @@ export class Proposals implements ProposalSink {
     this.#operation = meteredOperation(command.operation.kind);
     checkCommand(command, envelope.command.length);
     checkProposable(command);
+    // A replica of release 0.11 would stop at it.
+    if (envelope.command[0] === LEVEL_12_COMMAND_VERSION)
+      throw invalidCommand('operation', 'only the leader marks a put that needs its key');
     this.#groups.files?.checkWrite(command, group);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
@@ -258,6 +263,7 @@ export class Proposals implements ProposalSink {
   #forLog(group: number, sent: Command): Command {
     let command = sparingReservedKeys(sent) ?? sent;
     command = keepingSearchesWhole(command) ?? command;
+    if (this.#node.mayUse(LEVEL_12_COMMAND_VERSION)) command = needingKeptKeys(command) ?? command;
     command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))
       command = { ...command, time: this.#expiry.timeForLog(group, command) };

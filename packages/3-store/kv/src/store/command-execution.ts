@@ -44,6 +44,9 @@ import { createKeyspace, dropKeyspace, keyspaceRefusal } from './named-keyspaces
 import { RangeScan, UNCOMMITTED } from './range-scan.js';
 import { answerBytesOf, keyValueOf, type Version } from './version.js';
 
+const NO_KEY_TO_KEEP =
+  'keepTtl needs a key that exists, and this one is missing or has expired. Add ifExists to skip such a key, or ttlMs to create it';
+
 /**
  * Runs a validated command atomically. It creates one revision if it writes, and none otherwise.
  *
@@ -175,6 +178,7 @@ class Execution {
   #put(put: PutOperation): PutAnswer {
     const key = this.#prefix + toOneByteString(put.key);
     if (put.lease !== 0) checkAttachable(this.#store, this.#command, put.lease);
+    if (put.needsKey === true && this.#store.latest(key) === undefined) throw invalidCommand('keepTtl', NO_KEY_TO_KEEP);
     let { value } = put;
     if (put.ignoreValue) {
       const present = this.#store.latest(key);

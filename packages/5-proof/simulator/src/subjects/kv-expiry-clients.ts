@@ -104,7 +104,8 @@ export class KvExpiryClients {
       case 'get':
         return read(key);
       case 'put':
-        return this.#put(key, number, ttlMs, keepTtl);
+        // A put that only keeps an expiry is refused if its key has expired.
+        return this.#put(key, number, ttlMs, keepTtl && ttlMs !== undefined);
       case 'expire':
         return {
           input: { type, key, endsAt: expiry.endsAt },

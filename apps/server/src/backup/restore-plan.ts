@@ -11,7 +11,9 @@ import {
   type GivenMigrations,
   givenMigrations,
   NO_KEY,
+  publicKeyOf,
 } from '@flotilla/tenants/internal';
+import { type FlotillaError, invalidArgument } from '@flotilla/errors/internal';
 import { groupOfTenant } from '../commands/tenant-options.js';
 import type { RestoreMarks } from './restore-journal.js';
 import type { TenantSelection } from './tenant-selection.js';
@@ -41,7 +43,10 @@ export interface RestorePlan {
   readonly migrations: readonly PendingMigration[];
 }
 
-/** @param marks Those of the earlier runs of the same restore */
+/**
+ * @param marks Those of the earlier runs of the same restore
+ * @throws {FlotillaError} InvalidArgument if a listed key is neither in the backup nor in the cluster
+ */
 export async function planRestore(
   source: RestoreSource,
   selection: TenantSelection,
@@ -53,6 +58,8 @@ export async function planRestore(
     const qualified = qualifiedKey(database, key ?? NO_KEY);
     if (selection.includes(qualified)) existing.add(qualified);
   }
+  const unknown = [...(selection.listed ?? [])].find((key) => !existing.has(key) && !contents.tenants.has(key));
+  if (unknown !== undefined) throw unknownTenant(source.backup.name, unknown);
   const selected = [...contents.tenants.keys()].filter(
     (key) => databaseOf(key) === database && selection.includes(key),
   );
@@ -69,6 +76,16 @@ export async function planRestore(
     again: keys.filter((key) => marks.get(key) !== undefined),
     migrations: await migrationsFor(source, keys, givenFor),
   };
+}
+
+function unknownTenant(backup: string, key: string): FlotillaError {
+  const given = publicKeyOf(key);
+  const name = given === null ? 'the tenant without a key' : `the tenant ${JSON.stringify(given)}`;
+  const advice = 'Correct its key, in which spaces count too, or take it off the list';
+  return invalidArgument(
+    'key',
+    `${name} is not in the backup ${backup}, nor in the cluster. Nothing was changed. ${advice}`,
+  );
 }
 
 /** A canary gives some groups other migrations than the rest. */

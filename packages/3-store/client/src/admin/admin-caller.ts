@@ -28,7 +28,7 @@ import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.j
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { CALL_RULES } from '../data/arguments.js';
-import { DRY_RUN } from '../data/foreign-options.js';
+import { RESTRAINT } from '../data/foreign-options.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';
@@ -247,7 +247,7 @@ function checkArguments(
   if (isDestructive) return checkCall(options, callRules(op, { ...CALL_RULES, ...ownRules }, '.*'));
   checkOptions(options, { ...CALL_RULES, ...ownRules });
   const others = Object.fromEntries(Object.entries(options).filter(([name]) => !Object.hasOwn(ownRules, name)));
-  checkCall(others, callRules(action, CALL_RULES, ...(effect === 'read' ? [] : [DRY_RUN, OTHER_TARGET])));
+  checkCall(others, callRules(action, CALL_RULES, ...(effect === 'read' ? [] : [RESTRAINT, OTHER_TARGET])));
 }
 
 function pick(values: Readonly<Record<string, unknown>>, fields: object = {}): Record<string, unknown> {

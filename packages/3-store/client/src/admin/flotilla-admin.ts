@@ -25,7 +25,7 @@ import type { PeerReport } from '@flotilla/wire';
 import { clientClosed } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
 import { linkOptionsOf, NodeLinks } from '../connection/node-links.js';
-import { DRY_RUN } from '../data/foreign-options.js';
+import { RESTRAINT } from '../data/foreign-options.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import type {
@@ -91,7 +91,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     list: (options) => this.#caller.listMembers(options),
     add: async (request, options) => {
       const args = record('request', request ?? {});
-      checkCall(request, callRules('adding a member', { nodeId: WHOLE }, DRY_RUN, 'id|node|voter|learner'));
+      checkCall(request, callRules('adding a member', { nodeId: WHOLE }, RESTRAINT, 'id|node|voter|learner'));
       return this.#caller.call('membersAdd', args, options);
     },
     remove: (node, options) => this.#caller.call('membersRemove', { node }, options),

@@ -10,8 +10,11 @@ export const PLACE = 'keyspace.*|namespace|db|database|bucket|table';
 /** An expiry, as in `{ EX: 60 }` or `{ expireIn }`. Ignoring it would keep the key for ever. */
 export const EXPIRY = '.*ttl.*|.*expir.*|[ep]x(at)?|maxage|lifetime|lease.*|.*lease';
 
-/** A trial, as in `{ dryRun: true }`. Ignoring it would make the change. */
-export const DRY_RUN = 'dry.*|preview|plan.*|simulate';
+/**
+ * A trial, as in `{ dryRun: true }`, or a key against repeats, as in `{ idempotencyKey }`. Ignoring it would make a
+ * change that the caller does not want.
+ */
+export const RESTRAINT = 'dry.*|preview|plan.*|simulate|idempoten.*';
 
 /** A condition, as in `{ NX: true }` or `{ cas }`. Ignoring it would overwrite a value. */
 export const CONDITION: string =

@@ -112,6 +112,13 @@ function wouldBeRounded(key: Uint8Array, problem: string, number: string): Floti
   ]);
 }
 
+/** For an update that cannot keep the stored fields which its schema lacks. */
+export function wouldLoseFields(key: BytesLike): FlotillaError<'InvalidValue'> {
+  const message =
+    'a changed part has stored fields that the schema lacks. Add them to the schema, or let it pass unknown fields';
+  return invalidValue(key, 'was not written', [{ message }]);
+}
+
 /** The value that a schema has accepted. @throws {FlotillaError} InvalidValue */
 export function accepted<T>(key: BytesLike, verdict: Verdict<T>, problem: string = 'does not match the schema'): T {
   if (!verdict.issues) return verdict.value;

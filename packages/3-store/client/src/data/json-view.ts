@@ -1,7 +1,7 @@
 import { badArgument } from '@flotilla/errors/internal';
 import type { KeyValueClient } from '../client-api.js';
 import { type BytesLike, bytesOf, copyIfBytes, losslessText } from './arguments.js';
-import { accepted, checkDigitsKept, checkSchema, decodeJson, encodeJson } from './json-values.js';
+import { accepted, checkDigitsKept, checkSchema, decodeJson, encodeJson, wouldLoseFields } from './json-values.js';
 import { copiedSelector, type KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
 import type { DeleteOptions, GetOptions, PutOptions, ScanOptions } from './requests.js';
@@ -9,6 +9,7 @@ import type { DeleteResult, PutResult } from './results.js';
 import type { StandardSchema } from './standard-schema.js';
 import { unnamedReservedKeys } from './unnamed-keys.js';
 import type { Change, UpdateOptions } from './update.js';
+import { withUnknownFields } from './unknown-fields.js';
 
 /** A key and its value, as `JsonView.scan` yields them. */
 export interface JsonEntry<T> {
@@ -28,7 +29,10 @@ export interface JsonView<T, Input = T> {
   delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
   /** Resolves to undefined if the key does not exist. */
   get(key: BytesLike, options?: Omit<GetOptions, 'keysOnly'>): Promise<T | undefined>;
-  /** Like the client's `update`, with values instead of pairs. Resolves to the value that is stored. */
+  /**
+   * Like the client's `update`, with values instead of pairs. Resolves to the value that is stored. Stored fields that
+   * the schema lacks are kept, or the call rejects with InvalidValue.
+   */
   update(key: BytesLike, change: (value: T | undefined) => Input | Promise<Input>, options?: UpdateOptions): Promise<T>;
   update(key: BytesLike, change: Change<T, Input>, options?: UpdateOptions): Promise<T | undefined>;
   /** Like the client's `scan`, with parsed values. It leaves out the keys of locks and machines. */
@@ -90,8 +94,12 @@ export function jsonView<T, Input>(
         // `update` detects a nested call of the same key only before the first `await`.
         const value = await change(present instanceof Promise ? await present : present);
         if (value === undefined) return undefined;
-        const text = await encode(key, value);
-        if (pair !== undefined) checkDigitsKept(pair, text);
+        const updated = await encode(key, value);
+        if (pair === undefined) return updated;
+        const texts = { stored: pair.text(), updated, encode: (known: unknown) => encode(key, known as Input) };
+        const text = schema === undefined ? updated : await withUnknownFields(schema, texts);
+        if (text === undefined) throw wouldLoseFields(key);
+        checkDigitsKept(pair, text);
         return text;
       };
       const stored = await store.update(key, changeText, options);

@@ -14,7 +14,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import { CALL_RULES, KEY_CALL_RULES, KEYSPACE, TIME_TO_LIVE } from './arguments.js';
-import { BOUNDS, CONDITION, DRY_RUN, EXPIRY, HISTORY, ORDER, PAGE, PLACE } from './foreign-options.js';
+import { BOUNDS, CONDITION, RESTRAINT, EXPIRY, HISTORY, ORDER, PAGE, PLACE } from './foreign-options.js';
 
 /** The options of one call: their rules, and the unknown ones that it refuses. */
 export interface CallRules extends KnownOptions {
@@ -57,10 +57,10 @@ const LOCK: Rule = {
 export const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
 const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
 const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
-export const PUT_REFUSES: readonly string[] = [PLACE, CONDITION, DRY_RUN, EXPIRY];
+export const PUT_REFUSES: readonly string[] = [PLACE, CONDITION, RESTRAINT, EXPIRY];
 const NUMBER_REFUSES = [...PUT_REFUSES, 'min.*|max.*|limit|floor|ceil.*|clamp|initial.*|default.*|prevkv'];
 const DELETE: Rules = { keyspace: KEYSPACE, prevKv: FLAG };
-const DELETE_REFUSES = [PLACE, CONDITION, DRY_RUN, BOUNDS, PAGE];
+const DELETE_REFUSES = [PLACE, CONDITION, RESTRAINT, BOUNDS, PAGE];
 const RANGE: Rules = {
   keyspace: KEYSPACE,
   revision: WHOLE,
@@ -145,7 +145,7 @@ export const FOLLOW_RULES: CallRules = callRules(
 );
 /** Calls that name a lease by its id, or list leases. */
 export const LEASE_CALL_RULES: CallRules = /* @__PURE__ */ (() =>
-  callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN))();
+  callRules('a call on leases', KEY_CALL_RULES, PLACE, RESTRAINT))();
 
 export const TXN_RULES: CallRules = callRules('txn', WRITE, ...PUT_REFUSES);
 /** The parts of a transaction. */
@@ -197,7 +197,7 @@ export const SELECTORS: Readonly<Record<'prefix' | 'from' | 'key', KnownOptions>
 };
 
 export const COMPACT_RULES: CallRules = /* @__PURE__ */ (() =>
-  callRules('compact', CALL_RULES, PLACE, DRY_RUN, 'group'))();
+  callRules('compact', CALL_RULES, PLACE, RESTRAINT, 'group'))();
 /** The fields of a compaction's target. */
 export const COMPACT_TARGET_RULES: Rules = { group: WHOLE, revision: POSITIVE, keyspace: KEYSPACE, cursor: TEXT };
 export const REPLICA_RULES: CallRules = /* @__PURE__ */ (() =>

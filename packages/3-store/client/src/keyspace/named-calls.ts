@@ -5,7 +5,7 @@ import type { Coordination } from '../coordination.js';
 import type { ScopedCall, ScopedOptions } from '../core/scope.js';
 import { CALL_RULES } from '../data/arguments.js';
 import { guardOf } from '../data/write-guard.js';
-import { DRY_RUN } from '../data/foreign-options.js';
+import { RESTRAINT } from '../data/foreign-options.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { leaseLost } from '../lease/held-lease.js';
@@ -16,7 +16,7 @@ import { checkKeyspaceName } from './keyspace-name.js';
 import type { PrincipalGate } from '../data/principal-gate.js';
 
 const LIST_RULES = callRules('keyspaces.list', CALL_RULES, 'prefix|limit|filter.*|match|pattern|group');
-const DROP_RULES = callRules('keyspaces.drop', CALL_RULES, DRY_RUN, 'if.*|only.*|unless.*|keep.*|prefix');
+const DROP_RULES = callRules('keyspaces.drop', CALL_RULES, RESTRAINT, 'if.*|only.*|unless.*|keep.*|prefix');
 /** Ids that a client remembers. It does not learn of the drop of a keyspace that it no longer uses. */
 const ENTRIES_MAX = 100_000;
 

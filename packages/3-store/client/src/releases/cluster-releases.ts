@@ -12,7 +12,7 @@ import type { AdminClient, NodeReport } from '../admin/admin-api.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { ScopedClient } from '../core/scoped-client.js';
 import { CALL_RULES } from '../data/arguments.js';
-import { DRY_RUN } from '../data/foreign-options.js';
+import { RESTRAINT } from '../data/foreign-options.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { compare, missing, op } from '../data/txn-builder.js';
@@ -75,7 +75,7 @@ export function releasesOf(parts: ReleaseParts): Releases {
 }
 
 async function change(parts: ReleaseParts, changed: Change, options: CallOptions = {}): Promise<RolloutState> {
-  checkCall(options, callRules('changing a rollout', CALL_RULES, DRY_RUN, 'force|databases?'));
+  checkCall(options, callRules('changing a rollout', CALL_RULES, RESTRAINT, 'force|databases?'));
   const [{ client }, call] = [parts, { ...options, keyspace: DIRECTORY_KEYSPACE }];
   for (;;) {
     const stored = await client.get(ROLLOUT_KEY, call);

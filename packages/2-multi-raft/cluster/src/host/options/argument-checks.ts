@@ -22,8 +22,11 @@ export function checkWait(options: unknown, known: KnownOptions = UNTIMED): void
   checkUnknownOptions(options, known);
 }
 
-/** Names that ask for a trial run, or for another target than the arguments give. */
-const CHANGE_REFUSES = /^(dry.*|preview|plan.*|simulate|vshards?|keys?|at|groups?|nodes?|id|voter|learner|to|from)$/;
+/** A proposal that ignored an `idempotencyKey` would apply its repeat again. */
+const PROPOSAL_REFUSES = /^idempoten/;
+/** Names that ask for a trial run, for a key against repeats, or for another target than the arguments give. */
+const CHANGE_REFUSES =
+  /^(dry.*|preview|plan.*|simulate|idempoten.*|vshards?|keys?|at|groups?|nodes?|id|voter|learner|to|from)$/;
 
 /** Checks the options of a call that changes the cluster. @throws InvalidArgument */
 export function checkChange(call: string, options: unknown, own: Rules = {}): void {
@@ -44,9 +47,9 @@ export function checkedCopy(argument: string, bytes: Uint8Array): Uint8Array {
 }
 
 /** Checks a command and the options of its proposal. Returns a copy of the command. @throws InvalidArgument */
-export function checkedProposal(command: Uint8Array, options: unknown, known?: KnownOptions): Uint8Array {
+export function checkedProposal(command: Uint8Array, options: unknown, known: KnownOptions = UNTIMED): Uint8Array {
   const copy = checkedCopy('command', command);
-  checkWait(options, known);
+  if (options !== undefined) checkWait(options, { call: known.call, names: known.names, refused: PROPOSAL_REFUSES });
   return copy;
 }
 

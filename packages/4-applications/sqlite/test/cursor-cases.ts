@@ -43,7 +43,7 @@ export function useCursors(sql: Database['sql']): Record<string, unknown> {
       .one(),
     earlyParameter: throws(() => sql.exec('SELECT ?; SELECT 1', 1)),
     wrongCount: [throws(() => sql.exec('SELECT ?, ?', 1)), throws(() => sql.exec('SELECT ?', 1, 2))],
-    missingValue: sql.exec('SELECT ? AS a, ? AS b', undefined as never, 2).one(),
+    blob: [...new Float32Array(sql.exec<{ a: ArrayBuffer }>('SELECT ? AS a', Float32Array.of(1.5).buffer).one().a)],
     named: sql.exec('SELECT $1 AS a, ? AS b, :c AS c, $1 AS d, ?2 AS e', 'x', 'y', 'z').one(),
     namedWrite: sql.exec('UPDATE artists SET name = :name WHERE id = $1 RETURNING name', 'Al', 1).one(),
     rowsWritten: [

@@ -1,5 +1,5 @@
 import { invalidConfig, shown } from '@flotilla/errors/internal';
-import type { MigrationScript } from '@flotilla/tenants/internal';
+import type { MigrationScript } from '@flotilla/machine/internal';
 import { flawOfSql } from '../sql/exact-values.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
 

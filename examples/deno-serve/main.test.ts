@@ -6,7 +6,8 @@ test('three members on Deno sell a seat once, report changes, and stop on a sign
   await using running = new AsyncDisposableStack();
   const ports = await freePorts(6);
   const seeds = ports.slice(3).map((port) => `ws://127.0.0.1:${port}`);
-  const permissions = ['--allow-net=127.0.0.1', '--allow-read=.', '--allow-write=.', '--allow-sys=systemMemoryInfo'];
+  const reading = `--allow-read=.,${import.meta.dirname}`;
+  const permissions = ['--allow-net=127.0.0.1', reading, '--allow-write=.', '--allow-sys=systemMemoryInfo'];
   const { command, args } = commandLine('deno', permissions, `${import.meta.dirname}/main.ts`);
   const members = seeds.map((listen, at) => {
     const flags = ['--port', `${ports[at]}`, '--folder', `${at}`, '--listen', listen, '--seeds', seeds.join()];

@@ -21,7 +21,8 @@ export function codeOfProgram(
   if (unseen === undefined || isNamed || !hasPeers(options)) return code;
   const reason =
     `is required, because Flotilla cannot see all code of the machine ${shown(name)}: ${unseen}. In a deploy, calls ` +
-    'could then run on old code. Give a name that changes with your code, such as its commit hash';
+    'could then run on old code. Give a name that changes with your code, such as its commit hash' +
+    ('Deno' in globalThis ? ', or add your sources and node_modules to --allow-read' : '');
   throw invalidConfig('release', reason);
 }
 

@@ -4,7 +4,6 @@ import { FORMER_INEXACTNESS } from '../migrations/former-data.js';
 const REASONS = {
   stale: 'it was made with --consistency stale',
   ...FORMER_INEXACTNESS,
-  'no-moment': 'the servers could not find or keep a common moment, as when links between them are down',
 } as const;
 
 /** Says whether a backup is one moment of the cluster, and what follows if it is not. */

@@ -8,6 +8,7 @@ export const WITHOUT_ACCESS: string =
 export const FORMER_INEXACTNESS = {
   'older-servers': 'some servers ran a release before 0.6, or had a maximum cluster level below 6',
   'older-program': 'a release before 0.6 made it',
+  'no-moment': 'a release before 0.12 made it, whose servers could not find or keep a common moment',
 } as const;
 
 /** The timers with `mayBeCancelled`. The `cancel` of release 0.9 does not find them. */

@@ -212,26 +212,27 @@ test('a backup waits for a quorum that returns, and is exact', async () => {
   expect(await world.settle(summary)).toMatchObject({ exactness: 'exact', keys: KEYS.length });
 });
 
-test('if no server reaches all leaders, a backup copies group after group, and says so', async () => {
+test('if no server reaches all leaders, a backup fails', async () => {
   await using fixture = await Fixture.start({ numGroups: 4, replicationFactor: 4 }, 4);
   const { world, cluster } = fixture;
   cluster.network.disconnect('n1', 'n2');
   cluster.network.disconnect('n3', 'n4');
-  expect(await world.settle(fixture.inspect())).toMatchObject({ exactness: 'no-moment', keys: KEYS.length });
+  await expect(world.settle(fixture.inspect())).rejects.toMatchObject({ code: 'NotReady' });
   expect(fixture.lastBackupSeconds('n1')).toBe(0);
 });
 
-test('a backup that loses three moments does without one, and says so', async () => {
+test('a backup that loses three moments fails', async () => {
   await using fixture = await Fixture.start({ tickMs: 500, heartbeatMs: 1_000, electionTimeoutMs: 10_000 });
   const { world, cluster } = fixture;
-  const stream = backup(cluster.client);
-  const parts = backupParts(stream, 'test');
-  for (let next = await world.settle(parts.next()); next.done !== true; next = await world.settle(parts.next())) {
-    if (next.value.kind !== 'head') continue;
-    await world.advance(MOMENT_KEPT_MS + 1_000);
-    await world.settle(fixture.overwriteAndCompact());
-  }
-  expect(await stream.summary).toMatchObject({ exactness: 'no-moment', keys: KEYS.length });
+  const parts = backupParts(backup(cluster.client), 'test');
+  const readSlowly = async () => {
+    for (let next = await world.settle(parts.next()); next.done !== true; next = await world.settle(parts.next())) {
+      if (next.value.kind !== 'head') continue;
+      await world.advance(MOMENT_KEPT_MS + 1_000);
+      await world.settle(fixture.overwriteAndCompact());
+    }
+  };
+  await expect(readSlowly()).rejects.toMatchObject({ code: 'NotReady' });
 });
 
 test('the file and the summary say that a backup is exact', async () => {

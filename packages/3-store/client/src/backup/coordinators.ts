@@ -1,4 +1,4 @@
-import { isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { GroupAtMoment, Moment } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { NodeAnswer } from '../admin/admin-api.js';
@@ -13,6 +13,11 @@ import { type BackupContext, exportPartsOf } from './backup-source.js';
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 500 };
 /** A coordinator needs two round trips between servers for each of its three rounds. Two more are a margin. */
 const ROUND_TRIPS = 8;
+
+/** Groups that are copied at different moments can lose messages, so only a stale backup does without a moment. */
+export function noMoment(step: string): FlotillaError {
+  return notReady(`the servers could not ${step}. Try again. A stale backup needs no moment, but is not exact`);
+}
 
 /** Has a server coordinate a backup. After a failure it turns to the next, since that server may be cut off. */
 export class Coordinators {
@@ -38,37 +43,37 @@ export class Coordinators {
   }
 
   /**
-   * Waits for elections and splits to end. Resolves to the moment, or to the reason why there is none.
+   * Waits for elections and splits to end.
    *
-   * @throws {FlotillaError} Timeout if a group has no quorum
+   * @throws {FlotillaError} Timeout if a group has no quorum; NotReady if the servers find no moment in time
    */
-  async findMoment(): Promise<Moment | 'older-servers' | 'no-moment'> {
+  async findMoment(): Promise<Moment> {
     const { client, runtime, timeoutMs, signal } = this.#context;
     try {
       let found = await this.#begin();
       if (found !== undefined) return found;
-      // The time counts only once all groups have a quorum. Otherwise one that returns late would cost the exactness.
+      // The time counts only once all groups have a quorum. Otherwise one that returns late would fail the backup.
       await Promise.all(client.layout.groups.map((group) => untilReadable(this.#parts, group, { timeoutMs, signal })));
       const deadline = runtime.now() + timeoutMs;
       for (let failures = 1; found === undefined && runtime.now() < deadline; failures++) {
         await delay(runtime, backoffMs(runtime, BACKOFF, failures), signal);
         found = await this.#begin();
       }
-      return found ?? 'no-moment';
+      if (found === undefined) throw noMoment('find a moment that is common to all groups, as when links are down');
+      return found;
     } finally {
       this.#parts.waitsFor(undefined);
     }
   }
 
   /** Makes one attempt. Resolves to undefined if it has failed, and another may succeed. */
-  async #begin(): Promise<Moment | 'older-servers' | undefined> {
+  async #begin(): Promise<Moment | undefined> {
     const { signal } = this.#context;
     try {
       return await this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupBegin', {}, { timeoutMs, signal }));
     } catch (error) {
       const failure = toFlotillaError(error);
-      if (failure.code === 'IncompatibleVersion') return 'older-servers';
-      if (signal.aborted || failureKind(failure) === 'refused') throw failure;
+      if (signal.aborted || failure.code === 'IncompatibleVersion' || failureKind(failure) === 'refused') throw failure;
       this.#parts.waitsFor(failure);
       return undefined;
     }

@@ -19,12 +19,12 @@ import {
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { callerOf } from '../admin/flotilla-admin.js';
 import { type BackupContext, type BackupSource, hasLostReplica, silentEndpoints } from './backup-source.js';
-import { Coordinators } from './coordinators.js';
+import { Coordinators, noMoment } from './coordinators.js';
 import { MomentSource } from './moment-source.js';
 import { newestAccess } from './newest-access.js';
 import { newestReplicas, pagesOf } from './newest-replicas.js';
 
-/** A backup does without a moment once the servers have lost this many. They would hardly keep the next one. */
+/** A backup fails once the servers have lost this many. They would hardly keep the next one. */
 const LOST_MOMENTS_MAX = 3;
 /** A stale backup starts again for so many lost replicas. On a slow link, each source in turn looks lost. */
 const LOST_REPLICAS_MAX = 3;
@@ -53,7 +53,7 @@ export interface GroupWithTenants extends BackupContext {
   readonly group: number;
   /** Those that may be the records of tenants, with their stored keys. */
   readonly records: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
-  /** Only without a moment: the stored keys of the records of idempotency keys. */
+  /** Only for a stale backup: the stored keys of the records of idempotency keys. */
   readonly upkeepKeys: readonly Uint8Array[];
   /** Only with a moment. Call it before each step. */
   readonly renewMoment: (() => void) | undefined;
@@ -74,14 +74,14 @@ export interface WrittenBackup {
 
 /** Writes the whole content of a cluster, one group after the other, in memory for one page. */
 export async function writeBackup(options: WriteBackupOptions): Promise<WrittenBackup> {
-  const { client, consistency, output, runtime } = options;
+  const { consistency, output, runtime } = options;
   const isStale = consistency === 'stale';
   const time = Math.floor(runtime.wallClock());
-  let source = await sourceOf(options, 0);
+  let source = await sourceOf(options);
   const writer = new BackupWriter();
   const [start, hadTenants] = [writer.mark, hasTenants(source.answers)];
   for (let lostMoments = 0, lostReplicas = 0; ;) {
-    const { layout, answers, exactness } = source;
+    const { answers } = source;
     // The first bytes of the file say whether it has tenants.
     if (hasTenants(answers) !== hadTenants)
       throw notReady('the cluster got its first database during the backup. Run it again');
@@ -93,26 +93,19 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       } finally {
         await source.release?.();
       }
-      // Without a moment, a split moves keys to a group that the head does not list, so the backup starts again.
-      if (exactness === 'exact' || isStale || client.layout.groups.length === layout.groups.length) {
-        const access = await newestAccess(options, answers);
-        await output.write(writer.end(access));
-        await output.publish?.();
-        const isWhole = (summary.tenants?.damaged.length ?? 0) === 0;
-        if (isWhole && exactness === 'exact') await new Coordinators(options, answers).record();
-        return {
-          summary,
-          unreachable: isStale ? silentEndpoints(answers).sort() : [],
-        };
-      }
-      source = await sourceOf(options, lostMoments);
+      await output.write(writer.end(await newestAccess(options, answers)));
+      await output.publish?.();
+      const isWhole = (summary.tenants?.damaged.length ?? 0) === 0;
+      if (isWhole && !isStale) await new Coordinators(options, answers).record();
+      return { summary, unreachable: isStale ? silentEndpoints(answers).sort() : [] };
     } catch (error) {
-      const isMomentLost = exactness === 'exact' && isFlotillaError(error, 'Compacted');
-      if (isMomentLost) lostMoments++;
+      const isMomentLost = !isStale && isFlotillaError(error, 'Compacted');
+      if (isMomentLost && ++lostMoments === LOST_MOMENTS_MAX)
+        throw noMoment('keep the moment of the backup, because they restarted or its reader paused for over a minute');
       const isOutdated = isMomentLost || isFlotillaError(error, 'WrongOwner');
       if (!isOutdated && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
       const earlier = source;
-      source = await sourceOf(options, lostMoments);
+      source = await sourceOf(options);
       // A stale backup also starts again without a server that has stopped meanwhile, or a replica that has moved.
       const hasStopped = silentEndpoints(source.answers).length > silentEndpoints(answers).length;
       if (isOutdated || hasStopped) continue;
@@ -121,9 +114,8 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   }
 }
 
-async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promise<BackupSource> {
-  const { client, consistency, signal, timeoutMs } = options;
-  if (consistency === 'stale') {
+async function sourceOf(options: WriteBackupOptions): Promise<BackupSource> {
+  if (options.consistency === 'stale') {
     const newest = await newestReplicas(options);
     return {
       ...newest,
@@ -134,14 +126,7 @@ async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promi
   }
   const answers = await statusesOf(options);
   const coordinators = new Coordinators(options, answers);
-  const found = lostMoments < LOST_MOMENTS_MAX ? await coordinators.findMoment() : 'no-moment';
-  if (typeof found === 'object') return new MomentSource(options, answers, coordinators, found);
-  return {
-    exactness: found,
-    answers,
-    layout: client.layout,
-    pages: (group) => client.exportGroup(group, { signal, timeoutMs }),
-  };
+  return new MomentSource(options, answers, coordinators, await coordinators.findMoment());
 }
 
 /** The statuses of the servers, of which at least one belongs to the cluster. */

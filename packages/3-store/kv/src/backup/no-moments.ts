@@ -1,6 +1,6 @@
 import { type FlotillaError, incompatibleVersion } from '@flotilla/errors/internal';
 
-/** A custom `EndpointNode` has no requests between servers. At this error, a backup does without a moment. */
+/** A custom `EndpointNode` has no requests between servers. It has only stale backups. */
 export function noMoments(node: number): FlotillaError {
   return incompatibleVersion(
     'a ClusterNode',

@@ -7,7 +7,7 @@ import {
   newestAccess,
   statusesOf,
 } from '@flotilla/client/internal/backup';
-import { isFlotillaError, notReady, timedOut } from '@flotilla/errors/internal';
+import { isFlotillaError, timedOut } from '@flotilla/errors/internal';
 import type { GroupAtMoment } from '@flotilla/protocol/internal';
 import { backoffMs } from '@flotilla/runtime/internal';
 import { type OwnPages, tenantName } from '@flotilla/tenants/internal';
@@ -50,7 +50,6 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
     const answers = await statusesOf(context);
     const coordinators = new Coordinators(context, answers);
     const moment = await coordinators.findMoment();
-    if (typeof moment !== 'object') throw notReady('the members have found no moment that is common to all groups');
     // Only now is it certain that the moment has no later write.
     const time = context.timeMs();
     const end = linkedAbort(context.signal);

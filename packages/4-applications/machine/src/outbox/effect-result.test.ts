@@ -8,6 +8,12 @@ class Charge {
   readonly self: unknown = this;
   readonly refund = (): void => undefined;
 }
+class Receipt {
+  readonly cents = 150;
+  get euros(): number {
+    return this.cents / 100;
+  }
+}
 const unreadable = {
   toJSON(): never {
     throw new Error('no');
@@ -18,6 +24,11 @@ const nested = (depth: number, wrap: (inner: unknown) => unknown): unknown =>
 
 test.each([
   ['an instance of a class', [new Charge()], [{ id: 7n, at: new Date(5) }]],
+  [
+    'an answer with the insides of its library',
+    { data: {}, request: new Receipt(), config: { signal: new WeakMap() } },
+    { data: {}, request: { cents: 150 }, config: { signal: {} } },
+  ],
   ['a value with toJSON', { price: { toJSON: () => '1.50' } }, { price: '1.50' }],
 ])('%s is copied for done', (_, returned, result) => {
   expect(storedResultOf(returned, [])).toMatchObject({ result, isCopy: true, isLost: false });
@@ -25,6 +36,10 @@ test.each([
 
 test.each([
   ['a value that throws when it is read', unreadable, [], 'InvalidArgument'],
+  ['a Response', new Response('paid'), [], 'InvalidArgument'],
+  ['a promise in a property', { receipt: Promise.resolve(1) }, [], 'InvalidArgument'],
+  ['a Float32Array in a property', { vector: Float32Array.of(1) }, [], 'InvalidArgument'],
+  ['an instance with an inherited getter', new (class extends Receipt {})(), [], 'InvalidArgument'],
   ['a function', () => 1, [], 'InvalidArgument'],
   ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), [], 'InvalidArgument'],
   ['shared objects', nested(40, (inner) => [inner, inner]), [], 'LimitExceeded'],

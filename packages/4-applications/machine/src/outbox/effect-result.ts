@@ -131,9 +131,26 @@ function plainCopyOf(root: unknown): unknown {
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);
+    // Deeper objects are mostly the insides of a library, such as the socket behind an answer.
+    if (kind !== 'object' && ancestors.size <= 2 && hidesData(value, ancestors.size === 1))
+      throw new TypeError(
+        `the data of a ${value.constructor.name} is not in its fields; return the values that you need`,
+      );
     const fields = Object.keys(value).map((name) => [copy(name), copy(fieldOf(value, name))]);
     return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
   }
 
   return copy(root);
+}
+
+/** Whether `done` would miss something in a copy of the own fields, as the `status` of a `Response`. */
+function hidesData(instance: object, isWholeResult: boolean): boolean {
+  if (ArrayBuffer.isView(instance) || Object.keys(instance).length === 0) return true;
+  return isWholeResult && hasGetters(Object.getPrototypeOf(instance) as object | null);
+}
+
+function hasGetters(prototype: object | null): boolean {
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  const own = Object.values(Object.getOwnPropertyDescriptors(prototype));
+  return own.some((each) => each.get !== undefined) || hasGetters(Object.getPrototypeOf(prototype) as object | null);
 }

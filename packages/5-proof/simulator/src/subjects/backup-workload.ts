@@ -144,8 +144,6 @@ export class BackupWorkload implements Workload {
       tenantsOf: writeTenants,
       output: { write },
     });
-    // Faults may keep the servers from finding a moment. The backup then says so, and promises no sum.
-    if (summary.exactness === 'no-moment' && isUnderFaults) return;
     if (summary.exactness !== 'exact') violated('backup', `a backup is not exact: ${summary.exactness}`);
     this.#backups.push({ chunks, begunAt });
   }

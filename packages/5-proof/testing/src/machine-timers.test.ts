@@ -24,6 +24,9 @@ const alarm = defineMachine({
     at(_, at: number | Date, name: string, ...args: unknown[]) {
       this.schedule(at, name, ...args);
     },
+    untilRung(state, at: number) {
+      if (state.rung.length === 0) this.schedule(at, 'untilRung', at);
+    },
     many(_, count: number, ms: number) {
       for (let n = 0; n < count; n++) this.schedule(this.now + ms, 'pad', 0);
     },
@@ -47,6 +50,15 @@ const alarm = defineMachine({
   },
   queries: { rung: (state) => state.rung, lateMs: (state) => state.lateMs },
 });
+
+test.for([0, 1e12])('a timer that keeps setting itself for the time %i lets the other timers run', (at) =>
+  withCluster(alarm, async ({ cluster, wait }) => {
+    const one = cluster.of('a');
+    await Promise.all([one.set(100, 'stop'), one.untilRung(at)]);
+    await wait(1_000);
+    expect(await one.rung()).toEqual(['stop']);
+  }),
+);
 
 test('timers run in the order of their times, soon after them and not before', () =>
   withCluster(alarm, async ({ cluster, wait }) => {
@@ -375,10 +387,10 @@ test('a follower whose clock is behind delays no timer, although the other follo
 test('a timer for a time that has passed keeps that time, whatever the clock of its member says', () =>
   withClocks(1, async (one, runtime, stepClock) => {
     stepClock(7_200_000);
-    await Promise.all([one.at(runtime.wallClock() - 1, 'ring', 'passed', 0), one.at(0, 'ring', 'at once', 0)]);
+    await one.at(runtime.wallClock() - 1, 'ring', 'passed', 0);
     stepClock(-7_200_000);
     await delay(runtime, 1_500);
-    expect((await one.rung()).toSorted()).toEqual(['at once', 'passed']);
+    expect(await one.rung()).toEqual(['passed']);
   }));
 
 test('on a single member, this.now waits out a small step back, and follows the correction of a wrong clock', () =>

@@ -126,7 +126,7 @@ export class ActionRecorder implements RecordedActions {
       if (this.#running !== call)
         throw invalidArgument('db', 'db and its statements can be used only until its command or query returns');
       checkSize('the timers, effects and messages of one command', this.#bytes - bytesBefore, COMMAND_BYTES_MAX);
-      return this.#record(call, method, args, now) as never;
+      return this.#record(call, method, args, this.#checkedContext(now, dueTimer)) as never;
     };
     return {
       now,
@@ -156,8 +156,8 @@ export class ActionRecorder implements RecordedActions {
     }
   }
 
-  #record(call: number, method: Method, given: unknown[], now: number): unknown {
-    const made = this.#checkedContext(now)[method](...given);
+  #record(call: number, method: Method, given: unknown[], checked: Methods): unknown {
+    const made = checked[method](...given);
     const id = (method === 'cancel' ? given[0] : made) as string | undefined;
     if (id !== undefined && (this.#callsOfTimers.get(id) ?? call) < call) this.cancelledAfterRun.add(id);
     if (method === 'cancel' && (id === undefined || !this.#isWaiting(id))) return false;
@@ -171,7 +171,7 @@ export class ActionRecorder implements RecordedActions {
   }
 
   /** It checks the arguments of one action, and makes its id. */
-  #checkedContext(now: number): Methods {
+  #checkedContext(now: number, dueTimer: string | undefined): Methods {
     const effects = Object.fromEntries(this.#facts.effects.map((name) => [name, NOTHING]));
     const { context } = runContext(
       {
@@ -179,6 +179,7 @@ export class ActionRecorder implements RecordedActions {
         key: undefined,
         caller: undefined,
         now,
+        dueTimer,
         random: () => 0,
         timers: { timers: 0, timersSet: this.#timersSet, timerOf: NOTHING },
         post: {

@@ -67,8 +67,7 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        // A time that has passed is kept. Raised to that of a clock that is ahead, it would make the timer late.
-        const atMs = Math.max(0, msOf(at, now));
+        const atMs = timeOfNewTimer(msOf(at, now), circumstances);
         const call = storedCallOf(command, args);
         const notes = {
           argumentsTaken: argumentsTaken(parametersOfCommand(commands[command] as object).read, args),
@@ -86,6 +85,14 @@ export function runContext(
   };
   if (dueTimer !== undefined) context.cancel(dueTimer);
   return { context, actions };
+}
+
+/**
+ * A time that has passed is kept: raised to that of a clock that is ahead, it would make the timer late. But a timer
+ * that sets itself again and again must not keep the other due timers waiting. Most voters have confirmed its clock.
+ */
+function timeOfNewTimer(givenMs: number, { now, dueTimer }: Circumstances): number {
+  return givenMs <= 0 || dueTimer !== undefined ? Math.max(now, givenMs) : givenMs;
 }
 
 function msOf(at: number | Date, now: number): number {

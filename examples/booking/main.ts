@@ -22,7 +22,7 @@ halls
   .find('byGuest', { equals: subject, query: 'mine' })
   .follow()
   .subscribe(({ value, error }) => {
-    const bookings = value?.items.map(({ key, result }) => `${key} ${result.join(' ')}`);
+    const bookings = value?.items.map(({ key, result }) => `${String(key)} ${result.join(' ')}`);
     show('#mine', error?.message ?? (bookings?.join(', ') || (value ? 'none yet' : '')));
   });
 

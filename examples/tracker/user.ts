@@ -5,7 +5,7 @@ export const user = defineMachine({
   initial: () => ({ teams: new Set<string>() }),
   commands: {
     joined(state): void {
-      state.teams.add(this.sender?.key ?? '');
+      state.teams.add(String(this.sender?.key));
     },
   },
   queries: { teams: (state) => [...state.teams].toSorted() },

@@ -4,7 +4,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import type { PendingMigration } from '@flotilla/machine';
 import { type HistoryReader, migrationsLackedBy, type TenantBackup } from '@flotilla/node/internal/server';
-import { qualifiedKey } from '@flotilla/protocol/internal';
+import { chosenKey, qualifiedKey } from '@flotilla/protocol/internal';
 import {
   type BackupContents,
   databaseOf,
@@ -55,7 +55,7 @@ export async function planRestore(
   const { client, database, contents, signal } = source;
   const existing = new Set<string>();
   for await (const key of client.machine(database).list({ signal })) {
-    const qualified = qualifiedKey(database, key ?? NO_KEY);
+    const qualified = qualifiedKey(database, chosenKey(key) ?? NO_KEY);
     if (selection.includes(qualified)) existing.add(qualified);
   }
   const unknown = [...(selection.listed ?? [])].find((key) => !existing.has(key) && !contents.tenants.has(key));

@@ -56,7 +56,7 @@ function listingOf(options: ListOptions): object {
   const { prefix, limit, descend, state, query, args } = options;
   return {
     ...boundsOf(options),
-    prefix,
+    ...(prefix !== undefined && { prefix }),
     limit,
     sortOrder: descend === true ? 'descend' : 'ascend',
     state,
@@ -96,7 +96,8 @@ async function print(machine: string, items: Listing<unknown>, options: ListOpti
 
 /** @param item A key, or a key with details */
 function printItem(machine: string, item: unknown, options: ListOptions): Promise<void> {
-  const { key, ...details } = (typeof item === 'object' ? item : { key: item }) as { readonly key: string | undefined };
+  const { key: listed, ...details } = (typeof item === 'object' ? item : { key: item }) as { readonly key: unknown };
+  const key = typeof listed === 'string' ? listed : undefined;
   const shown = Object.values(details).map((value) =>
     inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }),
   );

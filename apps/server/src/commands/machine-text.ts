@@ -3,6 +3,7 @@ import { inspect, type InspectOptions } from 'node:util';
 import type { FailedTimer, Failure, OutboxItem, WorkItem } from '@flotilla/client';
 import type { RestoreReport } from '@flotilla/machine';
 import { printable } from '@flotilla/node/internal';
+import { chosenKey } from '@flotilla/protocol/internal';
 
 export const MACHINE_HELP = 'its name in replicate({ machines }), or "default" for that of replicate({ machine })';
 export const WHOLE: InspectOptions = { depth: Infinity, maxArrayLength: Infinity, maxStringLength: Infinity };
@@ -10,7 +11,7 @@ export const WHOLE: InspectOptions = { depth: Infinity, maxArrayLength: Infinity
 export function itemText(item: OutboxItem, state: WorkItem['state']): string {
   const { id, name, args, to, createdAtMs, error } = item;
   const own = item.isCommand === true ? `timer ${id}` : `effect ${id}`;
-  const kind = to === undefined ? own : `message ${id} to ${to.machine} ${to.key ?? ''}`.trimEnd();
+  const kind = to === undefined ? own : `message ${id} to ${to.machine} ${chosenKey(to.key) ?? ''}`.trimEnd();
   const why = error === undefined ? '' : `: ${failureText(error)}`;
   const text = `${kind}: ${callText({ command: name, args })} ${stateText(item, state)}${why}`;
   return `${new Date(createdAtMs).toJSON()}  ${printable(text)}`;

@@ -1,9 +1,10 @@
-import type { FlotillaClient, ListWorkOptions, WorkItem } from '@flotilla/client';
+import { type FlotillaClient, type ListWorkOptions, NO_KEY, type WorkItem } from '@flotilla/client';
 import { listWork, WORK_STATES } from '@flotilla/client/internal/machine';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
+import { chosenKey } from '@flotilla/protocol/internal';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
@@ -58,7 +59,7 @@ function listCommand(): Command {
       withClient(options, async (client) => {
         for await (const item of workIn(client, machine, options)) {
           if (options.json === true) json(jsonFormOf({ ...item, key: item.key ?? null }));
-          else line(`${item.machine}\t${printable(item.key ?? '')}\t${itemText(item, item.state)}`);
+          else line(`${item.machine}\t${printable(chosenKey(item.key) ?? '')}\t${itemText(item, item.state)}`);
           await stdoutDrained();
         }
       }),
@@ -85,7 +86,7 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
         const orderOne = (item: Selected): Promise<boolean> =>
           order === 'retry' ? instances.retryWork(item.key, item.id, { force }) : instances.dropWork(item.key, item.id);
         if (timerOf !== undefined)
-          return Number(await orderOne({ key: timerOf === true ? undefined : timerOf, id: id as string }));
+          return Number(await orderOne({ key: timerOf === true ? NO_KEY : timerOf, id: id as string }));
         const items = await selected(workIn(client, machine, options), id);
         if (order === 'drop' || id !== undefined) return orderAll(items, orderOne);
         return force ? forceAll(items, orderOne) : orderAll(toRetry(items), orderOne);

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { InstanceReport } from '@flotilla/client';
+import { type InstanceReport, NO_KEY } from '@flotilla/client';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
@@ -30,7 +30,7 @@ function showCommand(): Command {
     .argument('<machine>', MACHINE_HELP)
     .argument('[key]', 'the key of the instance, if it has one')
     .action(async (machine: string, key: string | undefined, options: ConnectionOptions) => {
-      const report = await withClient(options, (client) => client.machine(machine).show(key));
+      const report = await withClient(options, (client) => client.machine(machine).show(key ?? NO_KEY));
       if (report === undefined) {
         const which = key === undefined ? 'without a key' : `"${key}"`;
         throw new NotFound(`the machine "${machine}" has no instance ${which}; see flotilla machine list`);

@@ -20,6 +20,7 @@ import {
   vacuumTenant,
 } from '@flotilla/tenants/internal';
 import { type Command, Option } from 'commander';
+import { NO_KEY } from '@flotilla/client';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
@@ -210,7 +211,7 @@ function removeCommand(): Command {
         const key = checkTenantKey(given, database);
         const { bytes } = await existing(client, key);
         if (!(await confirmed(`Remove ${tenantName(key)}, which has ${byteSize(bytes)}?`, options))) return;
-        const removed = await client.machine(database).remove(given);
+        const removed = await client.machine(database).remove(given ?? NO_KEY);
         printResult(options, { key: given ?? null, removed }, [`removed ${tenantName(key)}`]);
       }),
     );

@@ -5,6 +5,8 @@ import { FlotillaError } from './flotilla-error.js';
 export interface Rule {
   readonly must: string;
   holds(value: unknown): boolean;
+  /** The option chooses whose data a call touches. It may be left out, but must not be undefined. */
+  readonly isChoice?: boolean;
 }
 
 /** The rules of an options object by name. Options without a rule are ignored. */
@@ -37,13 +39,15 @@ export function check(argument: string, value: unknown, rule: Rule): void {
   if (!rule.holds(value)) throw badArgument(argument, rule.must, value);
 }
 
-/** Checks each option that is not undefined. @throws {FlotillaError} InvalidArgument */
+/** Checks each option that is not undefined, and each choice that is given. @throws {FlotillaError} InvalidArgument */
 export function checkOptions(options: unknown, rules: Rules): void {
   if (options === undefined) return;
   const given = record('options', options);
   for (const name in rules) {
     const value = given[name];
-    if (value !== undefined) check(name, value, rules[name] as Rule);
+    const rule = rules[name] as Rule;
+    if (value !== undefined) check(name, value, rule);
+    else if (name in given && rule.isChoice === true) throw badArgument(name, `${rule.must}, or be left out`, value);
   }
 }
 

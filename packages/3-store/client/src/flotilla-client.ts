@@ -108,7 +108,8 @@ export class FlotillaClient extends ScopedClient {
    * console.log(await db.machine<typeof counter>('counter').of('visits').count());
    */
   machine<M extends MachineTypes = UntypedMachine>(name?: string): Instances<M>;
-  machine<M extends MachineTypes>(name: string = DEFAULT_MACHINE): object {
+  machine<M extends MachineTypes>(...given: [name?: string]): object {
+    const name = given.length === 0 ? DEFAULT_MACHINE : (given[0] as string);
     check('name', name, MACHINE_NAME);
     const { gate } = this.core.scope;
     // A call passes the gate as a whole, so its requests must not meet it again.

@@ -104,3 +104,4 @@ export type {
 export type { CommandOptions } from './machine/instances-api.js';
 export type { IndexPart, IndexValue } from '@flotilla/protocol';
 export type { Tenants, TenantTypes } from './machine/tenants-api.js';
+export { type InstanceKey, NO_KEY } from '@flotilla/protocol';

@@ -10,7 +10,7 @@ import { type Failure, failureOf, OTHER_ROUTE } from './failures.js';
 import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotent-request.js';
 import { openApiDocument } from './openapi.js';
 import { badRequest, errorReply, Refusal } from './refusals.js';
-import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './route.js';
+import { bodyOf, BYTES, checked, checkHeaders, checkInstance, inputOf, type Route } from './route.js';
 import { lockOf, placeOfLock } from './routes/lock-routes.js';
 import { ROUTES } from './routes/routes.js';
 import { DOCUMENT_PATH, PATHS, routesAt } from './routing.js';
@@ -47,6 +47,8 @@ export interface ApiOptions {
   readonly access: EndpointAccess;
   readonly allowedOrigins: readonly string[];
   readonly databases?: ServedDatabases | undefined;
+  /** True while the cluster may have servers of release 0.11, which refuse `noKey`. */
+  readonly mayOmitKey?: () => boolean;
   /** Called for each answer, with the `operationId` of its route. */
   readonly answered?: (route: string, status: number, ms: number) => void;
   /** Called for each answer with the status 500. */
@@ -58,12 +60,14 @@ export class Api {
   readonly #visitors: Visitors;
   readonly #keys: IdempotencyKeys;
   readonly #isAllowedOrigin: (origin: string) => boolean;
+  readonly #mayOmitKey: ApiOptions['mayOmitKey'];
   readonly #answered: ApiOptions['answered'];
   readonly #failed: ApiOptions['failed'];
   readonly #databases: ServedDatabases | undefined;
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
-  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed, databases }: ApiOptions) {
+  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed, databases, mayOmitKey }: ApiOptions) {
+    this.#mayOmitKey = mayOmitKey;
     this.#databases = databases;
     this.#visitors = new Visitors(client, access);
     this.#keys = new IdempotencyKeys(client, access.runtime);
@@ -148,6 +152,7 @@ export class Api {
     checkHeaders(route, request);
     const bytes = route.method === 'GET' ? NO_BYTES : await bodyBytes(route, request, visitor);
     const body = bodyOf(route, bytes);
+    checkInstance(route, input, body, this.#mayOmitKey);
     const key = idempotencyKeyOf(route, request);
     const usesLocks = input.lock !== undefined || route.usesLocks === true;
     const { client } = this.#visitors;

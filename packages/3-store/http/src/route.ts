@@ -85,6 +85,21 @@ function typed(schema: v.GenericSchema, text: string): unknown {
   return type === 'boolean' && /^([Tt]rue|[Ff]alse)$/.test(text) ? text.toLowerCase() === 'true' : text;
 }
 
+/**
+ * Refuses a request that does not say which instance it means. `JSON.stringify` leaves out a key that is undefined.
+ *
+ * @param mayOmitKey See `ApiOptions`
+ * @throws {Refusal}
+ */
+export function checkInstance(route: Route, input: object, body: unknown, mayOmitKey?: () => boolean): void {
+  const isInBody = (route.body as { readonly entries?: v.ObjectEntries } | undefined)?.entries?.['noKey'] !== undefined;
+  if (!isInBody && route.input.entries['noKey'] === undefined) return;
+  const { key, noKey } = (isInBody ? body : input) as { readonly key?: string; readonly noKey?: boolean };
+  if (key !== undefined && noKey === true) throw unprocessable('give either key or noKey, not both');
+  if (key === undefined && noKey !== true && mayOmitKey?.() !== true)
+    throw unprocessable('key is missing. If you mean the instance or the tenant without a key, set noKey to true');
+}
+
 /** @throws {Refusal} */
 export function checkHeaders({ headers, method }: Route, request: ApiRequest): void {
   const hasCondition = (request.header('if-match') ?? request.header('if-none-match')) !== undefined;

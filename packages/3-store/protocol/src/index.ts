@@ -72,3 +72,4 @@ export { readServerFrame } from './server-frame.js';
 export type { PublicTokenKey, TokensReport } from './token-keys.js';
 export type { WatchEvent } from './watch-event.js';
 export type { IndexPart, IndexValue } from './index-values.js';
+export { type InstanceKey, NO_KEY } from './instance-keys.js';

@@ -236,6 +236,7 @@ export { readWatchEvent, WATCH_EVENT_BYTES_MIN, withoutMachines, writeWatchEvent
 export { sparingReservedKeys } from './wide-deletes.js';
 export { headOfListedForm, listedFormOf, reachOf } from './listing.js';
 export { LEVEL_12_COMMAND_VERSION } from './command-formats.js';
+export { chosenKey, keyInArguments, keyInOptions, withInstanceKey } from './instance-keys.js';
 export { needingKeptKeys } from './kept-expiries.js';
 export { keepingSearchesWhole } from './machine-puts.js';
 export type { Listing } from './operation.js';

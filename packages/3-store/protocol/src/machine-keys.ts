@@ -2,6 +2,7 @@
 // `_machine/NAME/{KEY}`. The braces are a hash tag, so the instance has the vShard of KEY and moves as a whole.
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, checkSize, type Rule } from '@flotilla/errors/internal';
+import { type InstanceKey, NO_KEY } from './instance-keys.js';
 import { RESERVED_PREFIX } from './reserved-keys.js';
 
 /** The machine of `replicate({ machine })`. Its keys have no name: `_machine/{KEY}`. */
@@ -35,11 +36,11 @@ export function holdsPrefix(head: string): string {
 }
 
 /** The tag of the instance without a key. No escaped key looks like it. */
-const NO_KEY = '%';
+const NO_KEY_TAG = '%';
 /** Escaped, such a key still fits into a key of the store. */
 const KEY_BYTES_MAX = 1_024;
 
-/** An instance, as its user names it. */
+/** An instance. Its key is undefined if it has none. */
 export interface InstanceName {
   readonly machine: string;
   readonly key: string | undefined;
@@ -52,8 +53,8 @@ export function instancesPrefix(machine: string, prefix: string = ''): string {
 }
 
 /** The store's key for the head of an instance. @throws {FlotillaError} InvalidArgument, LimitExceeded */
-export function headKeyOf(key: string | undefined, machine: string = DEFAULT_MACHINE): string {
-  if (key === undefined) return `${instancesPrefix(machine)}${NO_KEY}}`;
+export function headKeyOf(key: InstanceKey | undefined, machine: string = DEFAULT_MACHINE): string {
+  if (key === undefined || key === NO_KEY) return `${instancesPrefix(machine)}${NO_KEY_TAG}}`;
   if (typeof key !== 'string' || key === '' || !key.isWellFormed()) {
     throw badArgument('key', 'be a string that is not empty', key);
   }
@@ -68,7 +69,7 @@ export function instanceOfHead(head: Uint8Array): InstanceName | undefined {
     const opening = text.indexOf('{');
     const machine = text.slice(RESERVED_PREFIX.machine.length, opening - 1) || DEFAULT_MACHINE;
     const tag = text.slice(opening + 1, -1);
-    const key = tag === NO_KEY ? undefined : tag.includes('%') ? decodeURIComponent(tag) : tag;
+    const key = tag === NO_KEY_TAG ? undefined : tag.includes('%') ? decodeURIComponent(tag) : tag;
     return MACHINE_NAME.holds(machine) && headKeyOf(key, machine) === text ? { machine, key } : undefined;
   } catch {
     // It is not UTF-8, or badly escaped.

@@ -54,7 +54,7 @@ export function readGrants(grants: unknown): (Grant | MachineGrant)[] {
 function readKeyGrant(name: string, grant: unknown): Grant {
   const fields = fieldsOf(name, grant, ['keyspace', 'prefix', 'key', 'allow']);
   const { keyspace, allow } = fields;
-  if (keyspace !== undefined) check(`${name}.keyspace`, keyspace, KEYSPACE);
+  if ('keyspace' in fields) check(`${name}.keyspace`, keyspace, KEYSPACE);
   const keys = keysOf(name, fields);
   const verbs = itemsOf(`${name}.allow`, allow, 3);
   for (const verb of verbs) check(`${name}.allow`, verb, VERB);

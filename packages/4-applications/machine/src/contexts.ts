@@ -1,9 +1,10 @@
 // What the functions of a machine have in `this`.
+import type { InstanceKey } from '@flotilla/protocol/internal';
 
 /** `this` in a query. */
 export interface QueryContext {
-  /** The instance's key; undefined for the instance without one. With `keyed: true`, its type is `string`. */
-  readonly key: string | undefined;
+  /** The instance's key; `NO_KEY` for the instance without one. With `keyed: true`, its type is `string`. */
+  readonly key: InstanceKey;
   /** The time in ms since 1970. It goes back only when a clock that was wrong by over 30 s is corrected. */
   readonly now: number;
   /**
@@ -22,7 +23,7 @@ export interface QueryContext {
 /** `this` in a command. Its time and random numbers are those of the member's runtime, so tests can control them. */
 export interface CommandContext extends QueryContext {
   /** The instance whose message runs this command; otherwise undefined. */
-  readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
+  readonly sender: { readonly machine: string; readonly key: InstanceKey } | undefined;
   /**
    * True in a `done` that runs without its effect's result, which was too large or could not be stored. A `done` that
    * reads its result runs so only if it mentions this field, and the effect has no `failed`.
@@ -47,9 +48,9 @@ export interface CommandContext extends QueryContext {
   effect(name: string, args?: readonly unknown[], options?: EffectOptions): string;
   /**
    * Runs a command of another instance exactly once, after this command has committed, and after this instance's
-   * earlier messages to it. Returns an id.
+   * earlier messages to it. Returns an id. A key that is undefined is refused.
    */
-  send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;
+  send(machine: string, key: InstanceKey | undefined, command: string, ...args: unknown[]): string;
   send(receiver: Receiver, command: string, ...args: unknown[]): string;
   /**
    * Deletes the instance with all its timers when this command returns. The caller still gets the result. Its effects
@@ -82,7 +83,8 @@ export interface EffectOptions<Command = string> {
 export interface Receiver<Command = string> {
   /** Its name in `machines`, or `default`. */
   readonly machine: string;
-  readonly key?: string | undefined;
+  /** Default: the instance without a key. A key that is given as undefined is refused. */
+  readonly key?: InstanceKey | undefined;
   /** The sender's command for a refusal: `(state, failure, ...args)`. `failure.to` is this receiver. */
   readonly failed?: Command | undefined;
 }
@@ -92,7 +94,7 @@ export interface EffectContext {
   /** 32 hexadecimal digits, the same in each attempt, and in no other effect. Use it as an idempotency key. */
   readonly id: string;
   /** The instance's key. */
-  readonly key: string | undefined;
+  readonly key: InstanceKey;
   /** 1, and one more for each earlier attempt that has thrown, or that a stop or a crash may have interrupted. */
   readonly attempt: number;
   /** The version of the machine whose command ordered the effect. Undefined if it is unknown. */

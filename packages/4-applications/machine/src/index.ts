@@ -46,3 +46,4 @@ export type {
   RestoreReport,
   TenantCopies,
 } from './databases/tenant-copies.js';
+export { type InstanceKey, NO_KEY } from '@flotilla/protocol';

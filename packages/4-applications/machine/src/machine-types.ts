@@ -1,5 +1,5 @@
 import type { Instance, StandardSchema, UntypedMachine } from '@flotilla/client';
-import type { IndexValue } from '@flotilla/protocol/internal';
+import { type IndexValue, type InstanceKey } from '@flotilla/protocol/internal';
 import type { CommandContext, EffectContext, EffectOptions, QueryContext, Receiver } from './contexts.js';
 import type { PlainData } from './plain-data.js';
 import type { EffectCall, Linked, LongMessage, ShortMessage } from './typed-links.js';
@@ -81,7 +81,7 @@ interface CheckedContext<Names, Functions, E> extends Omit<CommandContext, 'sche
     ...message: ShortMessage<NoInfer<All>> | LongMessage<NoInfer<All>, Names, Functions>
   ): string;
   /** See {@link CommandContext.send}. */
-  send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;
+  send(machine: string, key: InstanceKey | undefined, command: string, ...args: unknown[]): string;
   send(receiver: Receiver<Names>, command: string, ...args: unknown[]): string;
   /** See {@link CommandContext.schedule}. */
   schedule<Name extends string, Args extends unknown[]>(

@@ -1,5 +1,6 @@
 import type { Instances } from '@flotilla/client';
 import { expectTypeOf, test } from 'vitest';
+import type { InstanceKey } from '@flotilla/protocol/internal';
 import { defineMachine } from './index.js';
 
 const room = defineMachine({
@@ -43,7 +44,7 @@ const plain = defineMachine({
   },
   commands: {
     count(state, by: number) {
-      expectTypeOf(this.key).toEqualTypeOf<string | undefined>();
+      expectTypeOf(this.key).toEqualTypeOf<InstanceKey>();
       state.count += by;
     },
   },
@@ -58,5 +59,5 @@ test('an effect knows the functions of its instance, and a keyed machine has key
     .toEqualTypeOf<string[]>();
   expectTypeOf((all: Instances<typeof plain>) => all.list().page())
     .returns.resolves.toHaveProperty('items')
-    .toEqualTypeOf<(string | undefined)[]>();
+    .toEqualTypeOf<InstanceKey[]>();
 });

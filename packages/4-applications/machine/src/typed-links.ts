@@ -1,6 +1,7 @@
 // The types with which `this.send<typeof machines>` and `this.effect<typeof machine>` check their arguments, and so
 // does the `db` of a tenant.
 import type { Failure } from '@flotilla/machine-format';
+import type { InstanceKey } from '@flotilla/protocol/internal';
 import type { Receiver } from './contexts.js';
 
 /** What these checks need of a machine's type. */
@@ -26,7 +27,7 @@ export type ShortMessage<All extends Record<keyof All, Linked>> = {
   [To in keyof All]: {
     [Name in keyof All[To]['commands']]: [
       machine: To,
-      key: string | undefined,
+      key: InstanceKey | undefined,
       command: Name,
       ...args: CommandArguments<All[To]['commands'][Name]>,
     ];
@@ -42,7 +43,7 @@ export type LongMessage<All extends Record<keyof All, Linked>, Names, Own> = {
     [Name in keyof All[To]['commands']]: [
       receiver: {
         readonly machine: To;
-        readonly key?: string | undefined;
+        readonly key?: InstanceKey | undefined;
         readonly failed?: unknown extends Own
           ? Names
           : Taking<Own, [Failure, ...CommandArguments<All[To]['commands'][Name]>]>;
@@ -74,7 +75,7 @@ export type TimerCall<M extends Linked> = {
 
 /** The arguments of `db.send`. Without the types of the receivers, it takes any message. */
 export type MessageTo<All, Own> = unknown extends All
-  ? | [machine: string, key: string | undefined, command: string, ...args: unknown[]]
+  ? | [machine: string, key: InstanceKey | undefined, command: string, ...args: unknown[]]
     | [receiver: Receiver, command: string, ...args: unknown[]]
   : All extends Record<keyof All, Linked>
     ? ShortMessage<All> | LongMessage<All, string, Own extends Linked ? Own['commands'] : unknown>

@@ -79,8 +79,8 @@ export interface SqlCursor<Row = Record<string, unknown>> extends IterableIterat
  * the types of other modules and machines by name, so are those of messages.
  */
 export interface Database<Code = unknown, Receivers = unknown> {
-  /** The key of the tenant, if it has one. */
-  readonly key?: string | undefined;
+  /** The key of the tenant; `NO_KEY` for the tenant without one. */
+  readonly key: CommandContext['key'];
   /** For a tenant: the subject of the caller's token. Undefined for a caller without one, who has all rights. */
   readonly caller?: string | undefined;
   /** The time in ms since 1970. In the command of a timer, it is not before the timer's. */

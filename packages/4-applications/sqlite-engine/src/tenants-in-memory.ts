@@ -1,7 +1,10 @@
 import { ActionRecorder } from '@flotilla/machine/internal';
-import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
+import { callOf, isEqual, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { checkTenantKey, PAGE_BYTES, RECURSION_MS, type SizeLimit } from '@flotilla/tenants/internal';
+import { type InstanceKey, keyInArguments } from '@flotilla/protocol/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
+import type { CommandOptions } from '@flotilla/machine';
 import type { PlainConnection } from './connection/plain-connection.js';
 import type { Migration } from './schema-changes/migration-files.js';
 import { migratedInMemory } from './running/empty-database.js';
@@ -32,6 +35,8 @@ export class TenantsInMemory {
   #timersSet = 0;
   /** The ids of each tenant's timers and effects. They never run, so they wait until they are cancelled. */
   readonly #waiting = new Map<string, Map<string, boolean>>();
+  /** By `idempotencyKey`. */
+  readonly #firstCalls = new Map<string, { readonly call: readonly unknown[]; readonly outcome: Uint8Array }>();
   readonly #tenants = new Map<string, PlainConnection>();
 
   constructor(
@@ -48,8 +53,8 @@ export class TenantsInMemory {
   }
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig, LimitExceeded */
-  of(given: string | undefined, inTurn: InTurn): object {
-    const key = checkTenantKey(given);
+  of(address: readonly [key?: InstanceKey | undefined, options?: CommandOptions | undefined], inTurn: InTurn): object {
+    const [key, idempotencyKey] = [checkTenantKey(keyInArguments(address)), address[1]?.idempotencyKey];
     const { commands, queries } = this.#functions;
     checkTenantNames(this.#functions);
     const methodOf =
@@ -58,7 +63,7 @@ export class TenantsInMemory {
         const isCommand = Object.hasOwn(commands, name);
         const recursionMs = isCommand ? RECURSION_MS.command : RECURSION_MS.query;
         const given = callOf(name, args);
-        return await inTurn(() => {
+        const run = (): Uint8Array => {
           const nowMs = Math.floor(systemRuntime.wallClock());
           const facts = {
             nowMs,
@@ -89,12 +94,23 @@ export class TenantsInMemory {
               facts.waiting.set(id, method === 'schedule' || method === 'effect');
           }
           if (!this.#tenants.has(key)) connection.close();
-          return settle(outcome);
-        });
+          return outcome;
+        };
+        const isOnce = isCommand && idempotencyKey !== undefined;
+        return await inTurn(() => settle(isOnce ? this.#once(idempotencyKey, [key, name, given.args], run) : run()));
       };
     return Object.fromEntries(
       [...Object.keys(commands), ...Object.keys(queries)].map((name) => [name, methodOf(name)]),
     );
+  }
+
+  /** A repeat gets the first outcome. As on a member, a refusal does not use the key up. */
+  #once(idempotencyKey: string, call: readonly unknown[], run: () => Uint8Array): Uint8Array {
+    const first = this.#firstCalls.get(idempotencyKey) ?? { call, outcome: run() };
+    if (!isEqual(first.call, call))
+      throw invalidArgument('idempotencyKey', 'this idempotencyKey was used for another call; nothing was done');
+    if (!isRefusal(first.outcome)) this.#firstCalls.set(idempotencyKey, first);
+    return first.outcome;
   }
 
   /** A database in memory is full only by its own limits, so no write of it has failed. */

@@ -13,7 +13,7 @@ function runAll(db: Database, statements: string[]): unknown[] {
   return statements.map((sql) => {
     if (sql === 'throw') throw new Error('undone');
     try {
-      return db.prepare(sql.replaceAll('$name', `'${db.key}-secret'`)).all();
+      return db.prepare(sql.replaceAll('$name', `'${String(db.key)}-secret'`)).all();
     } catch (error) {
       return (error as Error).message;
     }

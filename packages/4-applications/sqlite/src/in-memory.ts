@@ -42,5 +42,5 @@ export async function sqliteInMemory<Commands extends SqlFunctions, Queries exte
     if (!isOpen) throw shutdown('the database is closed', { outcome: 'definite' });
     return call();
   };
-  return { of: (key) => tenants.of(key, whenOpen) as never, stop, [Symbol.asyncDispose]: stop };
+  return { of: (...given) => tenants.of(given, whenOpen) as never, stop, [Symbol.asyncDispose]: stop };
 }

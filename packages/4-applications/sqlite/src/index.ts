@@ -8,3 +8,4 @@ export { replicateSqlite } from './replicate-sqlite.js';
 export type * from './sqlite-api.js';
 export { defineDatabase } from './tenants/define-database.js';
 export type * from './tenants/tenants-api.js';
+export { type InstanceKey, NO_KEY } from '@flotilla/machine';

@@ -1,5 +1,6 @@
 import type { CommandOptions } from '@flotilla/client';
 import type { SqlCalls, SqlFunctions } from '@flotilla/sqlite-engine/internal';
+import type { InstanceKey } from '@flotilla/machine';
 
 export type {
   Database,
@@ -18,7 +19,7 @@ export type {
 
 /** The tenants of a database in memory, for tests. */
 export interface SqliteInMemory<Commands extends SqlFunctions, Queries extends SqlFunctions> extends AsyncDisposable {
-  /** The commands and queries of a tenant, as a member has them. It ignores the options. */
-  of(key?: string, options?: CommandOptions): SqlCalls<Commands> & SqlCalls<Queries>;
+  /** The commands and queries of a tenant, as a member has them. Of the options, only `idempotencyKey` has an effect. */
+  of(key?: InstanceKey, options?: CommandOptions): SqlCalls<Commands> & SqlCalls<Queries>;
   stop(): Promise<void>;
 }

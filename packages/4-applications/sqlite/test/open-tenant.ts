@@ -23,7 +23,7 @@ export async function openTenant(schema?: string) {
   const call = <T>(kind: 'command' | 'query', run: Run<T>): T => {
     current = run;
     const turns: (() => unknown)[] = [];
-    const calls = tenants.of('a', async (turn) => void turns.push(turn)) as Record<typeof kind, () => unknown>;
+    const calls = tenants.of(['a'], async (turn) => void turns.push(turn)) as Record<typeof kind, () => unknown>;
     calls[kind]();
     turns[0]!();
     return result as T;

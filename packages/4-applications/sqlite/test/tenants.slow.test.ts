@@ -3,6 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { until } from '@flotilla/fleet';
 import { describe, expect, expectTypeOf, test } from 'vitest';
+import { NO_KEY } from '@flotilla/client';
 import { replicateSqlite } from '../src/index.js';
 import { NOTES } from './notes-database.js';
 import { tenantCluster } from './tenant-cluster.js';
@@ -19,7 +20,7 @@ describe('calls', () => {
     const [ids] = await Promise.all([
       Promise.all(texts.map((text) => members[1]!.of('a', PATIENT).add(text))),
       tenants.of('Ü/{b}', PATIENT).add(Uint8Array.of(1)),
-      members[2]!.of(undefined, PATIENT).add('no key'),
+      members[2]!.of(NO_KEY, PATIENT).add('no key'),
     ]);
     expect(ids).toEqual(texts.map((_, at) => at + 1));
     expect(await tenants.of('a').texts()).toEqual(texts);

@@ -76,14 +76,14 @@ export async function replicate<M extends AnyMachine>(options: ReplicateOptions<
   return {
     of: (...given) => instances.of(...given),
     follow: instances.follow.bind(instances),
-    remove: (key, given) => instances.remove(key, given),
+    remove: (...given) => instances.remove(...given),
     list: instances.list,
     find: instances.find,
     migrateAll: (given) => instances.migrateAll(given),
     listWork: (given) => instances.listWork(given),
     retryWork: (key, id, given) => instances.retryWork(key, id, given),
     dropWork: (key, id, given) => instances.dropWork(key, id, given),
-    show: (key, given) => instances.show(key, given),
+    show: (...given) => instances.show(...given),
     get node() {
       const [node] = stopped.signal.aborted ? [] : host.nodes;
       if (node === undefined) throw notReady('this tab runs no replica at the moment; its calls go to other tabs');

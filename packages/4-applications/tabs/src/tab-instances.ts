@@ -17,6 +17,7 @@ import type {
   WorkItem,
 } from '@flotilla/machine';
 import { decodeValue, encodeForMember, instancesOf, isEqual } from '@flotilla/machine/internal';
+import { type InstanceKey, keyInArguments, NO_KEY } from '@flotilla/protocol/internal';
 import type { Service } from './tab-connection.js';
 import type { TabHost } from './tab-host.js';
 
@@ -45,7 +46,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   of(...given: Parameters<Instances<M>['of']>): Instance<M> {
-    const [key, options] = given;
+    const [key = NO_KEY, options] = given;
     const methods = Object.keys(this.#current().instances.of(...given)).map((name) => {
       const isCommand = Object.hasOwn(this.#machine.commands, name);
       const method = async (...passed: unknown[]): Promise<unknown> => {
@@ -61,18 +62,20 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   follow<Name extends keyof M['queries'] & string>(
-    key: string | undefined,
+    key: InstanceKey,
     options: FollowQueryOptions<M, Name>,
   ): Live<QueryResult<M, Name>>;
-  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
-  follow(key?: string, options: FollowOptions = {}): Live<unknown> {
+  follow(key?: InstanceKey, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
+  follow(...given: [key?: InstanceKey, options?: FollowOptions]): Live<unknown> {
+    const [key, options = {}] = [keyInArguments(given) ?? NO_KEY, given[1]];
     // Only checks the arguments, since nothing iterates it.
     this.#current().instances.follow(key, options);
     return this.#live((instances, own) => instances.follow(key, own), options);
   }
 
-  remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
-    return this.#write((instances, signal) => instances.remove(key, { ...options, signal }), options?.signal);
+  async remove(...given: Parameters<Instances<M>['remove']>): Promise<boolean> {
+    const [key, options] = [keyInArguments(given) ?? NO_KEY, given[1]];
+    return await this.#write((instances, signal) => instances.remove(key, { ...options, signal }), options?.signal);
   }
 
   readonly list: Instances<M>['list'] = (options) =>
@@ -111,11 +114,11 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     return this.#readAll((instances, signal) => instances.listWork({ ...options, signal }), options?.signal);
   }
 
-  retryWork(key: string | undefined, id: string, options?: RetryWorkOptions): Promise<boolean> {
+  retryWork(key: InstanceKey, id: string, options?: RetryWorkOptions): Promise<boolean> {
     return this.#write((instances, signal) => instances.retryWork(key, id, { ...options, signal }), options?.signal);
   }
 
-  dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
+  dropWork(key: InstanceKey, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
     return this.#write((instances, signal) => instances.dropWork(key, id, { ...options, signal }), options?.signal);
   }
 
@@ -131,8 +134,9 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     }, given);
   }
 
-  show(key?: string, options?: InstanceOptions): Promise<InstanceReport<StateOf<M>> | undefined> {
-    return this.read((instances, signal) => instances.show(key, { ...options, signal }), options?.signal);
+  async show(...given: Parameters<Instances<M>['show']>): Promise<InstanceReport<StateOf<M>> | undefined> {
+    const [key, options] = [keyInArguments(given) ?? NO_KEY, given[1]];
+    return await this.read((instances, signal) => instances.show(key, { ...options, signal }), options?.signal);
   }
 
   /** A read changes nothing, so it starts again when its service ends. */

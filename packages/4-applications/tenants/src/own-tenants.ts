@@ -1,5 +1,6 @@
 import type { CallGate, Tenants, TenantTypes } from '@flotilla/client/internal';
 import { ClientCaller, type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
+import { keyInArguments } from '@flotilla/protocol/internal';
 import { checkTenantKey } from './format/tenant-record.js';
 import type { TenantCode } from './leader/runner.js';
 
@@ -34,7 +35,7 @@ export function ownTenants<T extends TenantTypes>({
   });
   const { find: _find, ...shared } = all;
   const of: typeof all.of = (...given) => {
-    checkTenantKey(given[0]);
+    checkTenantKey(keyInArguments(given));
     return all.of(...given);
   };
   return { ...shared, of } as object as Tenants<T>;

@@ -11,9 +11,9 @@ import {
 } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import { badArgument, checkOptionNames, invalidArgument, isBytes, notReady, timedOut } from '@flotilla/errors/internal';
-import type { AnyMachine, Instance, InstanceOptions, Instances, Machines, StateOf } from '@flotilla/machine';
+import type { AnyMachine, Instance, Instances, Machines, StateOf } from '@flotilla/machine';
 import { checkStandIns, instancesOf, isDatabase } from '@flotilla/machine/internal';
-import { DEFAULT_MACHINE, headKeyOf } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, headKeyOf, type InstanceKey, keyInArguments } from '@flotilla/protocol/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -138,7 +138,8 @@ export class LocalCluster<
     name: Name & (All[Name] extends TenantTypes ? unknown : never),
   ): Tenants<Extract<All[Name], TenantTypes>>;
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
-  machine(name: string = DEFAULT_MACHINE): unknown {
+  machine(...given: [name?: string]): unknown {
+    const name = given.length === 0 ? DEFAULT_MACHINE : (given[0] as string);
     const known = this.#instancesByName.get(name);
     if (known !== undefined) return known;
     const all = new Map([...(this.#newestCode?.machines ?? []), ...(this.#firstCode?.machines ?? [])]);
@@ -179,18 +180,18 @@ export class LocalCluster<
 
   /** Yields the result of a query, and another whenever it differs. The result is also a store. */
   follow<Name extends keyof M['queries'] & string>(
-    key: string | undefined,
+    key: InstanceKey,
     options: FollowQueryOptions<M, Name>,
   ): Live<QueryResult<M, Name>>;
   /** Yields the state of an instance, and again after each change. The result is also a store. */
-  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
-  follow(key?: string, options?: FollowOptions): Live<unknown> {
-    return this.machine().follow(key, options);
+  follow(key?: InstanceKey, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
+  follow(...given: [key?: InstanceKey, options?: FollowOptions]): Live<unknown> {
+    return this.machine().follow(...given);
   }
 
   /** Deletes an instance. Resolves to whether it existed. */
-  async remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
-    return await this.machine().remove(key, options);
+  async remove(...given: Parameters<Instances<M>['remove']>): Promise<boolean> {
+    return await this.machine().remove(...given);
   }
 
   /** Connects another client, which has all rights unless it has a token. The caller closes it. */
@@ -228,8 +229,9 @@ export class LocalCluster<
    *
    * @throws {FlotillaError} Timeout
    */
-  async leader(key?: string | Uint8Array): Promise<string> {
-    const stored = typeof this.#newestMachine !== 'object' || isBytes(key) ? key : headKeyOf(key);
+  async leader(...given: [key?: InstanceKey | Uint8Array]): Promise<string> {
+    const [key] = given;
+    const stored = typeof this.#newestMachine !== 'object' || isBytes(key) ? key : headKeyOf(keyInArguments(given));
     if (typeof stored !== 'string' && !isBytes(stored)) throw badArgument('key', 'be a string or a Uint8Array', key);
     const vshard = vshardOfKey(typeof stored === 'string' ? utf8Encode(stored) : stored);
     let found: string | undefined;

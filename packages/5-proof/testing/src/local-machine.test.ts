@@ -2,6 +2,7 @@ import type { StateMachine } from '@flotilla/cluster';
 import { defineMachine } from '@flotilla/machine';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
+import { NO_KEY } from '@flotilla/client';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
 import { LocalCluster } from './index.js';
 
@@ -37,7 +38,7 @@ test('instances are called, followed and removed, while nodes crash, restart and
     expect([await cluster.remove('a'), await cluster.of('a').sum()]).toEqual([true, 0]);
   }));
 
-test.each([undefined, 'a', '{b}c'])('leader names the node that applies the calls of the instance %s', (key) =>
+test.each([NO_KEY, 'a', '{b}c'])('leader names the node that applies the calls of the instance %s', (key) =>
   inVirtualTime(async (cluster) => {
     await cluster.of(key).add(1);
     const { kvs } = await cluster.client.range({ prefix: '_machine/' });

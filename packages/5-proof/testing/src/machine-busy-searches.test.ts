@@ -1,4 +1,4 @@
-import { FlotillaClient } from '@flotilla/client';
+import { FlotillaClient, type InstanceKey } from '@flotilla/client';
 import type { Page } from '@flotilla/machine';
 import type { Runtime } from '@flotilla/runtime';
 import { expect, test, vi } from 'vitest';
@@ -41,7 +41,7 @@ test('a page is shown although its instances leave before their states have come
       const remote = await pageOf(cluster, runtime);
       await orders.find('byCents').page();
       cluster.network.setLatency(40);
-      let pages: Page<{ key: string | undefined }>[] = [];
+      let pages: Page<{ key: InstanceKey }>[] = [];
       for (let at = 0; at < 200; at++, await wait(10)) {
         void orders.of(`${at}`).set({ cents: 1 });
         void orders.of(`${at - 2}`).set({ cents: 0 });

@@ -1,5 +1,6 @@
 import { defineMachine } from '@flotilla/machine';
 import { expect, expectTypeOf, test } from 'vitest';
+import { NO_KEY } from '@flotilla/client';
 import { firstOf, withCluster } from '../test/machine-scene.js';
 
 const list = defineMachine({
@@ -224,10 +225,10 @@ test('each instance is listed once, under its own machine, whatever its key and 
     list,
     async ({ cluster }) => {
       const lists = cluster.client.machine<typeof list>();
-      const keys = [undefined, '%', 'a', 'a/timer/', 'a}', 'ab', '{ä}'];
+      const keys = [NO_KEY, '%', 'a', 'a/timer/', 'a}', 'ab', '{ä}'];
       await Promise.all(keys.map((key) => lists.of(key).remind(key === 'ab' ? 2_500 : 1)));
       await cluster.client.machine<typeof counter>('counter').of('other').add();
-      expect((await all(lists.list())).toSorted()).toEqual(keys.toSorted());
+      expect((await all(lists.list())).map(String).toSorted()).toEqual(keys.map(String).toSorted());
       expect([await all(lists.list({ prefix: 'a}' })), await all(lists.list({ prefix: '%' }))]).toEqual([
         ['a}'],
         ['%'],

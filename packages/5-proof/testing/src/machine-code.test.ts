@@ -1,6 +1,7 @@
 // What happens to a typed machine when its code is edited, upgraded, or differs between members.
 import { defineMachine } from '@flotilla/machine';
 import { expect, test } from 'vitest';
+import { NO_KEY } from '@flotilla/client';
 import { firstOf, withCluster } from '../test/machine-scene.js';
 
 const initial = () => ({ sum: 0 });
@@ -51,7 +52,7 @@ test.each(['n1', 'n2'])(
       expect([
         await cluster.of().sum(),
         await upgraded.of().sum(),
-        await upgraded.of(undefined, { consistency: 'local' }).sum(),
+        await upgraded.of(NO_KEY, { consistency: 'local' }).sum(),
       ]).toEqual([7, [7], [7]]);
       expect(await firstOf(upgraded.follow())).toEqual({ amounts: [7] });
 

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { edit, EDIT_STEPS, initialOf } from '../../../4-applications/machine/test/random-edits.js';
 import { firstOf, withCluster } from '../test/machine-scene.js';
 import * as fc from 'fast-check';
+import { NO_KEY } from '@flotilla/client';
 
 const text = (value: unknown) => toHex(encodeValue(value));
 const ALONE = { nodes: 1 };
@@ -63,11 +64,11 @@ test('a call that ends while it waits for its turn is never applied', () =>
     await cluster.of().type('a');
     for (const name of cluster.names) await cluster.crash(name);
     const abort = new AbortController();
-    const patient = cluster.of(undefined, { timeoutMs: 60_000 });
+    const patient = cluster.of(NO_KEY, { timeoutMs: 60_000 });
     const calls = [
       patient.type('b'),
-      cluster.of(undefined, { signal: abort.signal }).type('x'),
-      cluster.of(undefined, { timeoutMs: 100 }).type('y'),
+      cluster.of(NO_KEY, { signal: abort.signal }).type('x'),
+      cluster.of(NO_KEY, { timeoutMs: 100 }).type('y'),
       patient.type('c'),
     ];
     abort.abort();

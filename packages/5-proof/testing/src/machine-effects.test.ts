@@ -301,7 +301,7 @@ test('concurrency holds across groups and members, and a member that dies leaks 
         await wait(100);
         expect(attempts).toHaveLength(ended + 2);
       }
-      await cluster.crash(await cluster.leader(`{${attempts[10]!.key}}`));
+      await cluster.crash(await cluster.leader(`{${String(attempts[10]!.key)}}`));
       await wait(12_000);
       expect(attempts.slice(10).filter(({ signal }) => !signal.aborted)).toHaveLength(2);
     },

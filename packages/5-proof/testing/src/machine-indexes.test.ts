@@ -69,7 +69,13 @@ test('a list has pages, in either order, and can bring the states, however large
       const long = 'x'.repeat(900_000);
       for (const fields of [{ customer: long }, { tags: [long] }, { more: long }]) await orders.of('d').set(fields);
       const states = await allOf(orders.list({ state: true }));
-      expect(states.map(({ key, state }) => `${key}${state.cents}`)).toEqual(['a30', 'b10', 'c20', 'd5', 'e20']);
+      expect(states.map(({ key, state }) => `${String(key)}${state.cents}`)).toEqual([
+        'a30',
+        'b10',
+        'c20',
+        'd5',
+        'e20',
+      ]);
     },
     GROUPS,
   ));

@@ -1,6 +1,7 @@
 import { toBase64Url, utf8Encode } from '@flotilla/bytes/internal';
 import type { Page } from '@flotilla/machine';
 import { expect, expectTypeOf, test, vi } from 'vitest';
+import { type InstanceKey, NO_KEY } from '@flotilla/client';
 import { byCustomer, orderWith, place } from '../test/indexed-orders.js';
 import { allOf, withCluster } from '../test/machine-scene.js';
 
@@ -55,7 +56,7 @@ test('a list is in the order of its keys, and refuses a cursor that has a key as
     order,
     async ({ cluster }) => {
       const orders = cluster.client.machine<typeof order>();
-      const keys = [undefined, 'an', 'ann', 'anna', 'annabel', 'bob'];
+      const keys = [NO_KEY, 'an', 'ann', 'anna', 'annabel', 'bob'];
       for (const key of keys.slice(1)) await orders.of(key).set({ cents: 1 });
       await orders.of().set({ cents: 1 });
       const first = await orders.list({ limit: 3 }).page();
@@ -93,14 +94,14 @@ test('a followed page shows each change of its instances, and no other change co
       .find('byCustomer', { equals: 'ada', limit: 2, query: 'cents' })
       .follow();
     expectTypeOf(live.getSnapshot().value).toEqualTypeOf<
-      Page<{ readonly key: string | undefined; readonly result: number }> | undefined
+      Page<{ readonly key: InstanceKey; readonly result: number }> | undefined
     >();
     const unsubscribe = live.subscribe(() => undefined);
     const shown = async () => {
       await wait(500);
       const { value, connected } = live.getSnapshot();
       return [
-        value?.items.map(({ key, result }) => `${key}${result}`).join(' '),
+        value?.items.map(({ key, result }) => `${String(key)}${result}`).join(' '),
         value?.cursor !== undefined,
         connected,
       ];

@@ -1,5 +1,6 @@
 import { defineMachine } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
+import { NO_KEY } from '@flotilla/client';
 import { withCluster } from '../test/machine-scene.js';
 
 const relay = defineMachine({
@@ -31,17 +32,15 @@ test('idle names the work that does not end; the first failure of an effect is p
     { nodes: 1 },
   ));
 
-test('a key that is undefined gets one warning, unless the program means the instance without a key', () =>
+test('a key that is undefined is refused, and one that is left out is not', () =>
   withCluster(
     relay,
     async ({ cluster }) => {
-      const warned = vi.spyOn(console, 'warn').mockReturnValue();
       cluster.of();
-      cluster.of(undefined, { timeoutMs: 5 });
-      expect(warned).not.toHaveBeenCalled();
-      cluster.of(undefined);
-      cluster.of(undefined);
-      expect(warned).toHaveBeenCalledOnce();
+      cluster.of(NO_KEY, { timeoutMs: 5 });
+      const refusal = expect.objectContaining({ code: 'InvalidArgument' });
+      expect(() => cluster.of(undefined)).toThrow(refusal);
+      expect(() => cluster.of(undefined, { timeoutMs: 5 })).toThrow(refusal);
     },
     { nodes: 1 },
   ));

@@ -51,7 +51,7 @@ test('cancel finds an effect of the same command, of the same batch, and of an e
 test('an effect that keeps killing its process is parked while its neighbours finish, and can be retried', () => {
   let run: (key: string | undefined) => Promise<unknown>;
   function charge(this: EffectContext): Promise<unknown> {
-    return run(this.key);
+    return run(String(this.key));
   }
   return withCluster(
     order,

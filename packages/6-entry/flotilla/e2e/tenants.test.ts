@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { canMakeRootReadOnly, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { PATIENT, tenantMembers } from './tenant-members.js';
+import { NO_KEY } from '../src/index.js';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `t${at}`);
 const ON_DENO = 1;
@@ -219,7 +220,7 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     .page()
     .then(({ items }) => items);
   expect(counts).toEqual([
-    { key: undefined, result: 1 },
+    { key: NO_KEY, result: 1 },
     { key: 'a\tb', result: 1 },
     { key: 'second', result: 5_000 },
   ]);

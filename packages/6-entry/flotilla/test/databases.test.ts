@@ -3,7 +3,7 @@ import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
-import { createTokenKey, defineMachine, type FlotillaError, type Live, signToken } from '../src/index.js';
+import { createTokenKey, defineMachine, type FlotillaError, type Live, NO_KEY, signToken } from '../src/index.js';
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
 
@@ -81,10 +81,10 @@ test('two databases, a machine, keys and locks share a cluster, and the same key
       ['u'],
       [],
     ]);
-    expect([await users.of('a').key(), await users.of().key()]).toEqual(['a', undefined]);
+    expect([await users.of('a').key(), await users.of().key()]).toEqual(['a', NO_KEY]);
     expect([await cluster.machine('cart').of('a').add(), (await client.get('a'))?.text()]).toEqual([2, 'key']);
     expect(await teams.remove('a')).toBe(true);
-    expect([(await teams.list().page()).items, (await users.list().page()).items]).toEqual([[], [undefined, 'a']]);
+    expect([(await teams.list().page()).items, (await users.list().page()).items]).toEqual([[], [NO_KEY, 'a']]);
   }));
 
 test('no client can write or delete the keys of a database', () =>

@@ -39,7 +39,7 @@ const code = {
     run,
     note,
     later: (db: Database, ms: number, ...steps: Step[]) => db.schedule(db.now + ms, 'run', ...steps),
-    heard: (db: Database, text: string) => note(db, `${text} from ${db.sender?.machine} ${db.sender?.key}`),
+    heard: (db: Database, text: string) => note(db, `${text} from ${db.sender?.machine} ${String(db.sender?.key)}`),
     failed: (db: Database, { name }: Failure) => note(db, name),
     nested(db: Database, ...steps: Step[]) {
       try {
@@ -379,7 +379,7 @@ test('functions that are written within `defineDatabase` have their names checke
         return db.schedule(0, 'expire', email);
       },
     },
-    queries: { key: (db, times: number) => db.key?.repeat(times) },
+    queries: { key: (db, times: number) => String(db.key).repeat(times) },
     effects: {
       async mail(email: string) {
         expectTypeOf(await this.instance.expire(email)).toEqualTypeOf<number>();

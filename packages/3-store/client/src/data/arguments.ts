@@ -9,6 +9,7 @@ export type BytesLike = string | Uint8Array;
 export const KEYSPACE: Rule = {
   must: `be ${KEYSPACE_IDS} (for a name, call client.keyspace(name))`,
   holds: (value) => isKeyspace(value as number),
+  isChoice: true,
 };
 
 export const TIME_TO_LIVE: Rule = {

@@ -87,7 +87,7 @@ export async function* readLockNames(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   checkOptionNames(options, [...Object.keys(CONTENDERS_RULES), 'prefix']);
   checkOptions(options, CONTENDERS_RULES);
-  const { election, prefix = '', ...call } = options;
+  const { election, prefix, ...call } = { prefix: '', ...options };
   const kind = election === true ? 'elect' : 'lock';
   const selector = { prefix: lockNamesPrefix(kind, bytesOf(prefix, 'prefix')) };
   let last: Uint8Array | undefined;

@@ -1,4 +1,5 @@
 import type { FailedTimer, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
+import type { InstanceKey } from '@flotilla/protocol';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type {
   DetailOptions,
@@ -85,7 +86,7 @@ export interface ListInstancesOptions extends InstanceOptions {
 /** An effect, a message or a failed timer, with the instance that ordered it. That may have been removed since. */
 export interface WorkItem extends OutboxItem {
   readonly machine: string;
-  readonly key: string | undefined;
+  readonly key: InstanceKey;
   /**
    * - `waiting`: it is queued, runs, or pauses between attempts.
    * - `parked`: the members that ran the effect kept dying, so it waits for an operator.
@@ -133,7 +134,8 @@ export interface InstanceReport<State> {
 }
 
 /**
- * The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none.
+ * The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none,
+ * or `NO_KEY`. A key that is undefined is refused.
  */
 export interface Instances<M extends MachineTypes> {
   /**
@@ -143,27 +145,27 @@ export interface Instances<M extends MachineTypes> {
    * A call rejects with what the user's function threw, or with a FlotillaError, whose `outcome` says whether it may
    * be applied.
    */
-  of(key?: string, options?: CommandOptions): Instance<M>;
+  of(key?: InstanceKey, options?: CommandOptions): Instance<M>;
   /**
    * Yields the result of a query, and another whenever it differs. A token needs only the grant for that query. A slow
    * reader skips results. It ends with what the query throws.
    */
   follow<Name extends keyof M['queries'] & string>(
-    key: string | undefined,
+    key: InstanceKey,
     options: FollowQueryOptions<M, Name>,
   ): Live<QueryResult<M, Name>>;
   /**
    * Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states.
    * Each loop and each store gets a copy of its own. The subscribers of one store share its snapshot.
    */
-  follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
+  follow(key?: InstanceKey, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
   /**
    * Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it
    * existed.
    */
-  remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
+  remove(key?: InstanceKey, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**
-   * Yields the keys that exist, in their order. The instance without a key is `undefined`. With `state: true` it
+   * Yields the keys that exist, in their order. The instance without a key is `NO_KEY`. With `state: true` it
    * yields `{ key, state }`, and with a `query` it yields `{ key, result }`.
    */
   list<WithState extends boolean = false, Query extends (keyof M['queries'] & string) | undefined = undefined>(
@@ -188,18 +190,18 @@ export interface Instances<M extends MachineTypes> {
    */
   migrateAll(options?: MigrateAllOptions): Promise<MigrationProgress>;
   /** The state, timers, effects and messages of an instance; undefined if it does not exist. */
-  show(key?: string, options?: InstanceOptions): Promise<InstanceReport<ReturnType<M['initial']>> | undefined>;
+  show(key?: InstanceKey, options?: InstanceOptions): Promise<InstanceReport<ReturnType<M['initial']>> | undefined>;
   /** Yields the failed timers of all instances, and their effects and messages that wait, are parked or have failed. */
   listWork(options?: ListWorkOptions): AsyncIterable<WorkItem>;
   /**
    * Runs a failed timer now, or an effect or a message that pauses, is parked or has failed. Timers and effects keep
    * their ids, and an effect gets its `attempts` anew. Resolves to whether the item was found. No token allows it.
    */
-  retryWork(key: string | undefined, id: string, options?: RetryWorkOptions): Promise<boolean>;
+  retryWork(key: InstanceKey, id: string, options?: RetryWorkOptions): Promise<boolean>;
   /**
    * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already
    * counts as delivered. For work that has failed, and for a failed timer, it deletes the record with its arguments.
    * It cancels a timer that waits. Resolves to whether the item was found. No token allows it.
    */
-  dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
+  dropWork(key: InstanceKey, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
 }

@@ -12,7 +12,16 @@ import {
   SIGNAL,
   TEXT,
 } from '@flotilla/errors/internal';
-import { type Call, headKeyOf, IDEMPOTENCY_KEY_PATTERN, MACHINE_NAME, textOfBytes } from '@flotilla/protocol/internal';
+import {
+  type Call,
+  chosenKey,
+  headKeyOf,
+  IDEMPOTENCY_KEY_PATTERN,
+  type InstanceKey,
+  keyInArguments,
+  MACHINE_NAME,
+  textOfBytes,
+} from '@flotilla/protocol/internal';
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import type { CallGate } from '../core/call-gate.js';
 import type { BasicCalls } from '../core/basic-client.js';
@@ -35,7 +44,6 @@ import type {
   Instances,
   MachineTypes,
 } from './instances-api.js';
-import { KeyHabits } from './key-habits.js';
 import { showInstance } from './listing.js';
 import { FOLLOW_RULES, listOf, searchOf } from './listings.js';
 import { migrateAll } from './migrate-all.js';
@@ -88,7 +96,8 @@ const COMMAND_RULES: Rules = {
     holds: (key) => typeof key === 'string' && IDEMPOTENCY_KEY_PATTERN.test(key),
   },
 };
-const LIST_RULES: Rules = { ...CALL_RULES, prefix: /* @__PURE__ */ textOfBytes(0, 1_024) };
+const PREFIX: Rule = /* @__PURE__ */ (() => ({ ...textOfBytes(0, 1_024), isChoice: true }))();
+const LIST_RULES: Rules = { ...CALL_RULES, prefix: PREFIX };
 /** The rule of an option that is checked where it is used. */
 const ANY: Rule = { must: '', holds: () => true };
 const PAGE_RULES: Rules = {
@@ -99,7 +108,12 @@ const PAGE_RULES: Rules = {
   query: ANY,
   args: ANY,
 };
-const SEARCH_RULES: Rules = { equals: ANY, prefix: ANY, from: ANY, to: ANY };
+const SEARCH_RULES: Rules = {
+  equals: ANY,
+  prefix: { must: 'be text', holds: () => true, isChoice: true },
+  from: ANY,
+  to: ANY,
+};
 
 /** The instances of a machine, through a client of its cluster. */
 export function instancesFrom<M extends MachineTypes>(given: InstancesParts): Instances<M> {
@@ -109,7 +123,6 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
   const connect: Connect = gate === undefined ? inOrder : (options, use) => gate.run(() => inOrder(options, use));
 
   const connected = (options: InstanceOptions): Promise<Connected> => connect(options, async (each) => each);
-  const keys = new KeyHabits(machine);
 
   async function send(headKey: string, name: string, args: unknown[], options: CommandOptions): Promise<unknown> {
     const call = callOf(name, args);
@@ -121,7 +134,7 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
 
   function retryOrDrop(name: 'retry' | 'drop'): Instances<M>['retryWork'] {
     return async (key, id, given = {}) => {
-      const headKey = headKeyOf(key, machine);
+      const headKey = headKeyOf(chosenKey(key), machine);
       checkRules(given, name === 'retry' ? { ...REMOVE_RULES, force: FLAG } : REMOVE_RULES);
       const { force, ...options } = given;
       const outcome = await connect(options, ({ parts, caller }) =>
@@ -133,8 +146,7 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
 
   return {
     of(...given) {
-      const [key, options = NO_OPTIONS] = given;
-      keys.note(given);
+      const [key, options = NO_OPTIONS] = [keyInArguments(given), given[1]];
       const headKey = headKeyOf(key, machine);
       if (options !== NO_OPTIONS) checkRules(options, COMMAND_RULES);
       return methodsOf(
@@ -144,24 +156,26 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
             send(headKey, name, args, options),
       ) as Instance<M>;
     },
-    follow(key?: string, options: AnyFollowOptions = {}): Live<never> {
+    follow(...given: [key?: InstanceKey, options?: AnyFollowOptions]): Live<never> {
+      const [key, options = {}] = [keyInArguments(given), given[1]];
       const headKey = headKeyOf(key, machine);
       checkOptionNames(options, [...Object.keys(FOLLOW_RULES), 'query', 'args']);
       checkOptions(options, FOLLOW_RULES);
       const call = queryCall(options);
       let owner: CallerParts | undefined;
-      async function* values(given: FollowOptions): AsyncGenerator {
-        const { signal } = given;
+      async function* values(own: FollowOptions): AsyncGenerator {
+        const { signal } = own;
         // A member that starts during an outage has no client yet.
         const untilReady = { timeoutMs: Infinity, ...(signal && { signal }) };
         const { parts, caller, followers } = await connected(untilReady);
         owner = parts;
-        if (call === undefined) return yield* followers.statesOf(headKey, given);
-        for await (const outcome of followQuery(parts, caller, headKey, call, given)) yield settle(outcome);
+        if (call === undefined) return yield* followers.statesOf(headKey, own);
+        for await (const outcome of followQuery(parts, caller, headKey, call, own)) yield settle(outcome);
       }
       return liveOf(values, options, () => owner) as Live<never>;
     },
-    async remove(key, options = {}) {
+    async remove(...given) {
+      const [key, options = {}] = [keyInArguments(given), given[1]];
       const headKey = headKeyOf(key, machine);
       checkRules(options, REMOVE_RULES);
       // It keeps its place among the commands.
@@ -194,7 +208,8 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
     },
     retryWork: retryOrDrop('retry'),
     dropWork: retryOrDrop('drop'),
-    async show(key, options = {}) {
+    async show(...given) {
+      const [key, options = {}] = [keyInArguments(given), given[1]];
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);
       const report = await connect(options, ({ parts, caller }) =>

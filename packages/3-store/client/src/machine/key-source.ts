@@ -1,6 +1,6 @@
 // `list` and `find` share one loop over pages. A source gives that loop the keys: from the heads of a machine's
 // instances, or from the entries of an index.
-import type { Listing } from '@flotilla/protocol/internal';
+import { type InstanceKey, type Listing } from '@flotilla/protocol/internal';
 import type { ListingCursor, Order } from './listing-cursor.js';
 
 /** An instance that a listing has found. */
@@ -11,7 +11,7 @@ export interface Found {
    */
   readonly position: Uint8Array | undefined;
   readonly headKey: string;
-  readonly key: string | undefined;
+  readonly key: InstanceKey;
 }
 
 /** How the keys of a listing are read. */

@@ -1,10 +1,11 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import {
+  fromOneByteString,
   headOfListedForm,
   instanceOfHead,
   listedFormOf,
   type Listing,
-  fromOneByteString,
+  NO_KEY,
   prefixEnd,
   toOneByteString,
 } from '@flotilla/protocol/internal';
@@ -69,5 +70,5 @@ export class ListedKeys implements KeySource {
 /** None if the key is not that of a head. */
 export function instanceAt(position: Uint8Array | undefined, head: Uint8Array): Found[] {
   const instance = instanceOfHead(head);
-  return instance === undefined ? [] : [{ position, headKey: utf8Decode(head), key: instance.key }];
+  return instance === undefined ? [] : [{ position, headKey: utf8Decode(head), key: instance.key ?? NO_KEY }];
 }

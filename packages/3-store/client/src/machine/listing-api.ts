@@ -1,5 +1,5 @@
 // The types of `list`, `find` and `migrateAll`.
-import type { IndexPart, IndexValue } from '@flotilla/protocol';
+import { type IndexPart, type IndexValue, type InstanceKey } from '@flotilla/protocol';
 import type { CallOptions } from '../data/requests.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 
@@ -13,8 +13,8 @@ interface ListedTypes {
 type KeyOf<M> = M extends { readonly keyed?: infer Keyed }
   ? [Keyed] extends [true | undefined]
     ? string
-    : string | undefined
-  : string | undefined;
+    : InstanceKey
+  : InstanceKey;
 
 /** Which part of a listing is wanted. */
 export interface PageOptions {
@@ -37,7 +37,7 @@ export type DetailOptions<M extends ListedTypes, WithState, Query> = {
       : { readonly args: Readonly<Args> }
   : unknown);
 
-/** An instance in a listing. Without details it is its key, which is undefined for the instance without one. */
+/** An instance in a listing. Without details it is its key, which is `NO_KEY` for the instance without one. */
 export type Listed<M extends ListedTypes, WithState, Query> = Query extends keyof M['queries']
   ? {
       readonly key: KeyOf<M>;

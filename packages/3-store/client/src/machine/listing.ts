@@ -1,6 +1,7 @@
 // What the keys of the store tell about machines and their instances.
 import { isFlotillaError } from '@flotilla/errors';
 import {
+  chosenKey,
   DEFAULT_MACHINE,
   fromOneByteString,
   type InstanceName,
@@ -23,6 +24,7 @@ import {
   type OutboxItem,
   publicItemOf,
   scheduledCommandOf,
+  type StoredOutboxItem,
   TENANT_HEAD_FORMAT,
   timeOfRecord,
   TIMER_PREFIX,
@@ -62,7 +64,7 @@ export async function* listInstances(
     const scan = { cursor: undefined, sortOrder: 'ascend', bufferedPairsMax: BUFFERED_KEYS } as const;
     const isMachine = folder !== DEFAULT_MACHINE && MACHINE_NAME.holds(machine);
     const all = isMachine ? new ListedKeys(parts, instancesPrefix(machine), options).found(scan) : [];
-    for await (const found of all) yield { machine, key: found.key };
+    for await (const found of all) yield { machine, key: chosenKey(found.key) };
     key = fromOneByteString(afterFolder(folder, first));
   }
 }
@@ -96,7 +98,8 @@ export async function showInstance(
     if (state === undefined) continue;
     const timers = kvs.map((pair) => scheduledCommandOf(pair.keyText().slice(prefix.length), decodeTimer(pair.value)));
     const failedTimers = trace === undefined ? [] : decodeTrace(trace.value).map(failedTimerOf);
-    const outboxFailures = failures === undefined ? [] : (decodeValue(failures.value) as OutboxItem[]);
+    const outboxFailures =
+      failures === undefined ? [] : (decodeValue(failures.value) as StoredOutboxItem[]).map(publicItemOf);
     const { version, timeMs: changedAtMs, timers: timerCount } = head;
     return { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures };
   }

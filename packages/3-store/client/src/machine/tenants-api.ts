@@ -1,3 +1,4 @@
+import type { InstanceKey } from '@flotilla/protocol';
 import type { Live } from '../live/live-api.js';
 import type { FollowQueryOptions, Instances, QueryResult } from './instances-api.js';
 
@@ -22,7 +23,7 @@ export type Tenants<T extends TenantTypes> = Pick<
    * reader skips results. It ends with what the query throws.
    */
   follow<Name extends keyof T['queries'] & string>(
-    key: string | undefined,
+    key: InstanceKey,
     options: FollowQueryOptions<
       { readonly initial: () => never; readonly commands: object; readonly queries: T['queries'] & object },
       Name

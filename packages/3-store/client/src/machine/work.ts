@@ -10,6 +10,7 @@ import {
   MACHINE_NAME,
   RESERVED_PREFIX,
   toOneByteString,
+  withInstanceKey,
 } from '@flotilla/protocol/internal';
 import {
   callOf,
@@ -20,9 +21,9 @@ import {
   intactOutboxItem,
   keyWithSuffix,
   MAILBOX,
-  type OutboxItem,
   publicItemOf,
   RECEIPT_PREFIX,
+  type StoredOutboxItem,
 } from '@flotilla/machine-format/internal';
 import type { BasicCalls } from '../core/basic-client.js';
 import type { Send } from './call-order.js';
@@ -83,7 +84,7 @@ async function* workInMailboxes(
     const item = suffix.startsWith(RECEIPT_PREFIX) ? undefined : intactOutboxItem(pair.value);
     if (instance === undefined || item === undefined) continue;
     const state = suffix.startsWith(FAILED_PREFIX) ? 'failed' : item.parked ? 'parked' : 'waiting';
-    yield { ...instance, state, ...publicItemOf(item) };
+    yield { ...withInstanceKey(instance), state, ...publicItemOf(item) };
   }
 }
 
@@ -97,8 +98,8 @@ async function* handledWork(
     const instance = instanceOfHead(pair.key.subarray(0, -FAILURES_SUFFIX.length));
     const stored = await client.get(pair.key, readOptionsOf(options));
     if (instance === undefined || stored === undefined) continue;
-    for (const item of decodeValue(stored.value) as OutboxItem[]) {
-      if (item.failed !== undefined) yield { ...instance, state: 'handled', ...item };
+    for (const item of decodeValue(stored.value) as StoredOutboxItem[]) {
+      if (item.failed !== undefined) yield { ...withInstanceKey(instance), state: 'handled', ...publicItemOf(item) };
     }
   }
 }

@@ -4,6 +4,11 @@ const TIMEOUT_MS = 15_000;
 /** The parameters of a request. Empty ones are sent too; undefined ones are not. */
 export type Query = Readonly<Record<string, string | number | boolean | Uint8Array | undefined>>;
 
+/** The parameter that names an instance or a tenant. */
+export function keyQuery(key: string | null | undefined): Query {
+  return typeof key === 'string' ? { key } : { noKey: true };
+}
+
 /** An error that the HTTP API has answered with. */
 export class ApiError extends Error {
   readonly status: number;

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ApiReader } from './api-reader.js';
+import { type ApiReader, keyQuery } from './api-reader.js';
 import { Field, Listing, Outcome, type Page, type Search } from './listing.js';
 import { MachineTotals, useMachineTotals } from './machine-totals.js';
 import { jsonText, printable } from './shown-text.js';
@@ -95,7 +95,10 @@ interface ReportProps {
 }
 
 function InstanceReport({ api, name, isTenant }: ReportProps): VNode {
-  const reading = useReading((signal) => api.get<Report>('instance', { ...name }, signal), [name]);
+  const reading = useReading(
+    (signal) => api.get<Report>('instance', { machine: name.machine, ...keyQuery(name.key) }, signal),
+    [name],
+  );
   const { answer, atMs: nowMs = 0 } = reading;
   if (answer === undefined) return <Outcome reading={reading}>{null}</Outcome>;
   const { state, version, changedAtMs } = answer;

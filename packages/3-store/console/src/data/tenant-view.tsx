@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Table } from '../view/table.js';
-import type { ApiReader } from './api-reader.js';
+import { type ApiReader, keyQuery } from './api-reader.js';
 import { Outcome } from './listing.js';
 import { printable } from './shown-text.js';
 import { useReading } from './use-reading.js';
@@ -30,9 +30,15 @@ interface TenantViewProps {
 export function TenantView({ api, tenant, title, close }: TenantViewProps): VNode {
   const [wanted, show] = useState<{ readonly table?: string | undefined; readonly offset: number }>({ offset: 0 });
   const { offset } = wanted;
-  const query = { ...tenant, table: wanted.table, offset: String(offset), limit: String(PAGE_ROWS) };
+  const query = {
+    ...tenant,
+    ...keyQuery(tenant.key),
+    table: wanted.table,
+    offset: String(offset),
+    limit: String(PAGE_ROWS),
+  };
   const reading = useReading((signal) => api.get<Rows>('tenant/rows', query, signal), [wanted]);
-  const instance = { machine: tenant.database, key: tenant.key };
+  const instance = { machine: tenant.database, ...keyQuery(tenant.key) };
   const work = useReading((signal) => api.get<Work>('instance', instance, signal), [wanted]);
   const { tables = [], table, columns = [], rows = [], hasMore = false } = reading.answer ?? {};
   const move = (by: number): void => show({ table: table ?? undefined, offset: offset + by });

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Table } from '../view/table.js';
-import type { ApiReader } from './api-reader.js';
+import { type ApiReader, keyQuery } from './api-reader.js';
 import { Field, Listing, type Page, type Search } from './listing.js';
 import { ReleasesView } from './releases-view.js';
 import { printable, sizeText } from './shown-text.js';
@@ -128,7 +128,7 @@ function rowOf(
   act: Act,
   open: () => void,
 ): (VNode | string)[] {
-  const [name, query] = [nameOf(key), { database, key: key ?? undefined }];
+  const [name, query] = [nameOf(key), { database, ...keyQuery(key) }];
   const copyOut = async (): Promise<string> => {
     const href = URL.createObjectURL(await (await api.send('GET', 'tenant', query)).blob());
     Object.assign(document.createElement('a'), { href, download: `${key ?? 'tenant'}.sqlite` }).click();
@@ -163,7 +163,7 @@ function CopyFrom({ api, database, act }: OfDatabase & { readonly act: Act }): V
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const [key, file] = [(form.get('key') as string) || undefined, form.get('file') as File];
-    const query = { database, key, baseline: (form.get('baseline') as string) || undefined };
+    const query = { database, ...keyQuery(key), baseline: (form.get('baseline') as string) || undefined };
     const name = nameOf(key ?? null);
     if (!confirm(`Make ${printable(file.name)} ${name}? If that exists, it is replaced.`)) return;
     act(`Copying to ${name}`, () =>

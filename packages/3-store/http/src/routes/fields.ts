@@ -44,6 +44,8 @@ export const TTL_MS: Optional<number> = optional(integer(1, KEY_TTL_MS_MAX), 'De
 export const KEEP_TTL: Optional<boolean> = flag(
   'Keeps an expiry that the key has. A put without ttlMs then needs the key.',
 );
+/** A route that has this field needs either it or `key`. */
+export const NO_KEY_FLAG: Optional<boolean> = flag('In place of key: the instance or the tenant without a key.');
 export const WITH_TTL: Optional<boolean> = flag('Also reads the time until a key expires.');
 export const CONSISTENCY: Optional<'linearizable' | 'follower' | 'stale'> = optional(
   v.picklist(['linearizable', 'follower', 'stale']),

@@ -15,7 +15,7 @@ import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { Refusal, unprocessable } from '../refusals.js';
 import { type Route, route } from '../route.js';
-import { described, integer, NOT_EMPTY, optional } from './fields.js';
+import { described, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
 import { MACHINE } from './machine-routes.js';
 import { NEXT_PAGE, pageOfNames } from './name-pages.js';
 import { SEARCH, SEARCH_ROUTES, searchPage } from './search-routes.js';
@@ -55,7 +55,8 @@ const instance = route({
   summary: 'Reads the state, timers, effects and messages of an instance of a typed machine.',
   input: v.strictObject({
     machine: optional(MACHINE, 'Default: the machine of replicate({ machine }).'),
-    key: optional(NOT_EMPTY, 'The key of the instance, if it has one.'),
+    key: optional(NOT_EMPTY, 'The key of the instance.'),
+    noKey: NO_KEY_FLAG,
   }),
   answer: v.object({
     state: described(v.unknown(), 'In the form of the result of a query.'),

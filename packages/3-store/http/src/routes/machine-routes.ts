@@ -7,7 +7,7 @@ import { callOf, isReturned, isThrown, jsonFormOf, settle } from '@flotilla/mach
 import * as v from 'valibot';
 import { jsonLine, jsonReply, type Reply } from '../exchange.js';
 import { jsonIn, type Route, route } from '../route.js';
-import { type Field, flag, JSON_ARGUMENTS, type Optional, optional } from './fields.js';
+import { type Field, flag, JSON_ARGUMENTS, NO_KEY_FLAG, type Optional, optional } from './fields.js';
 import { DURATION, type Events, streamReply } from './server-events.js';
 import { textDelta } from './text-delta.js';
 
@@ -17,9 +17,10 @@ export const MACHINE: Field<string> = v.pipe(
 );
 
 /** The fields that name an instance. */
-export const INSTANCE: Readonly<Record<'machine' | 'key', Optional<string>>> = {
+export const INSTANCE: Readonly<Record<'machine' | 'key', Optional<string>>> & { readonly noKey: Optional<boolean> } = {
   machine: optional(MACHINE, 'Its name in replicate({ machines }). Default: the machine of replicate({ machine }).'),
-  key: optional(v.pipe(v.string(), v.minLength(1)), 'The key of the instance, if it has one.'),
+  key: optional(v.pipe(v.string(), v.minLength(1)), 'The key of the instance.'),
+  noKey: NO_KEY_FLAG,
 };
 
 const CALL = {

@@ -16,11 +16,11 @@ import { reused } from '../idempotent-request.js';
 import { Refusal } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
 import type { ServedDatabases, ServedTenants } from '../served-tenants.js';
-import { described, integer, NOT_EMPTY, optional } from './fields.js';
+import { described, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
 import { FileTag } from './file-tag.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
 
-const KEY = optional(NOT_EMPTY, 'The key of the tenant, if it has one.');
+const KEY = optional(NOT_EMPTY, 'The key of the tenant.');
 
 const DATABASE = optional(NOT_EMPTY, 'The name of the database in `machines`. Default: `default`.');
 
@@ -105,6 +105,7 @@ const rows = route({
   input: v.strictObject({
     database: DATABASE,
     key: KEY,
+    noKey: NO_KEY_FLAG,
     table: optional(NOT_EMPTY, 'Default: the first by name.'),
     offset: optional(integer(0), 'How many rows to skip.'),
     limit: PAGING.limit,
@@ -129,7 +130,7 @@ const copyOut = route({
   method: 'GET',
   path: '/v1/tenant',
   summary: 'Copies a tenant to an ordinary SQLite file, as of one moment.',
-  input: v.strictObject({ database: DATABASE, key: KEY }),
+  input: v.strictObject({ database: DATABASE, key: KEY, noKey: NO_KEY_FLAG }),
   answer: BYTES,
   async run(call) {
     const copy = await tenantsFor(call, 'read').copyOut(call.input.key, call.request.signal);
@@ -148,6 +149,7 @@ const replace = route({
   input: v.strictObject({
     database: DATABASE,
     key: KEY,
+    noKey: NO_KEY_FLAG,
     baseline: optional(integer(0), 'How many of the first migrations the file has, if no tool has noted that in it.'),
   }),
   body: BYTES,
@@ -180,7 +182,7 @@ const remove = route({
   method: 'DELETE',
   path: '/v1/tenant',
   summary: 'Removes a tenant.',
-  input: v.strictObject({ database: DATABASE, key: KEY }),
+  input: v.strictObject({ database: DATABASE, key: KEY, noKey: NO_KEY_FLAG }),
   writes: 'in steps',
   keys: headOf,
   answer: v.object({ removed: described(v.boolean(), 'Whether it existed.') }),

@@ -51,7 +51,7 @@ export const WORK_ROUTES: readonly Route[] = [
       let bytes = 0;
       for await (const item of listWork(visitor.client, machine, given({ state, prefix, name, signal }))) {
         if (items.length === limit || bytes >= BYTES_MAX) return jsonReply({ items, more: true });
-        items.push(jsonFormOf({ ...item, key: item.key ?? null }));
+        items.push(jsonFormOf(item));
         bytes += sizeOf(item);
       }
       return jsonReply({ items, more: false });

@@ -1,6 +1,12 @@
 // An effect or a message is one key in the outbox of its instance, from the commit of its command until it has ended.
 import { malformedFrame } from '@flotilla/errors/internal';
-import { mailboxOf, type RECEIPTS_FOLDER } from '@flotilla/protocol/internal';
+import {
+  type InstanceKey,
+  type InstanceName,
+  mailboxOf,
+  type RECEIPTS_FOLDER,
+  withInstanceKey,
+} from '@flotilla/protocol/internal';
 import { decodeValue } from '../values/value-codec.js';
 
 /** Why an effect failed, or a message was refused. The name and the message are cut after 1,000 characters. */
@@ -17,7 +23,7 @@ export interface Failure {
   /** Set if any attempt of the effect timed out or was interrupted, so that its work may have happened. */
   readonly outcome?: 'unknown';
   /** The receiver that refused the message. */
-  readonly to?: { readonly machine: string; readonly key: string | undefined };
+  readonly to?: { readonly machine: string; readonly key: InstanceKey };
 }
 
 /** An effect, a message, or a timer that has failed. */
@@ -29,7 +35,7 @@ export interface OutboxItem {
   /** Among the last failures of an instance, undefined if they took more than 4 KiB. */
   readonly args: readonly unknown[] | undefined;
   /** The receiver of a message; undefined for an effect. */
-  readonly to?: { readonly machine: string; readonly key: string | undefined };
+  readonly to?: { readonly machine: string; readonly key: InstanceKey };
   /** When its command ran, in ms since 1970. With `isCommand`, when that has failed. */
   readonly createdAtMs: number;
   /** The version of the machine in which its command ran. Undefined if it is unknown. */
@@ -66,7 +72,8 @@ export interface OutboxItem {
 }
 
 /** An item with what only members need. */
-export interface StoredOutboxItem extends OutboxItem {
+export interface StoredOutboxItem extends Omit<OutboxItem, 'to'> {
+  readonly to?: InstanceName;
   /** The only process that may start the effect without a further entry. Empty for none; undefined if unknown. */
   readonly runner?: string;
   /** The interruptions in a row in which its runner vanished. */
@@ -155,7 +162,7 @@ const PRIVATE_FIELDS = [
 
 /** An item as users see it. */
 export function publicItemOf(stored: StoredOutboxItem): OutboxItem {
-  const item = { ...stored };
+  const { to, ...item } = stored;
   for (const field of PRIVATE_FIELDS) delete item[field];
-  return item;
+  return to === undefined ? item : { ...item, to: withInstanceKey(to) };
 }

@@ -1,10 +1,11 @@
 import { toBase64 } from '@flotilla/bytes/internal';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import { type Bytes, viewOf } from './byte-forms.js';
 import { kindOf } from './value-kind.js';
 
 /**
- * A stored value for readers of JSON. A Map becomes an array of pairs, a Set an array, and undefined null. Dates (ISO
- * 8601), bytes (base64), bigints and numbers that are not finite become text.
+ * A stored value for readers of JSON. A Map becomes an array of pairs, a Set an array, and undefined and `NO_KEY`
+ * null. Dates (ISO 8601), bytes (base64), bigints and numbers that are not finite become text.
  */
 export function jsonFormOf(value: unknown): unknown {
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
@@ -20,6 +21,6 @@ export function jsonFormOf(value: unknown): unknown {
     case 'bytes':
       return toBase64(viewOf(value as Bytes));
     default:
-      return value ?? null;
+      return value === NO_KEY ? null : (value ?? null);
   }
 }

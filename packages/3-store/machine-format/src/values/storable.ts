@@ -1,4 +1,5 @@
 import { checkSizeSoFar, type FlotillaError, invalidArgument, shown } from '@flotilla/errors/internal';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import { type Fields, isContainer, type Kind, kindOf } from './value-kind.js';
 import { ANY_VALUE_LIMIT, NESTING_MAX, type ValueLimit } from './value-limits.js';
 import { leafSize } from './value-size.js';
@@ -39,7 +40,8 @@ export class StorableCheck {
   }
 
   value(value: unknown, path: Path): void {
-    if (typeof value === 'function' || typeof value === 'symbol') throw unstorable(path, `a ${typeof value}`);
+    if (typeof value === 'function' || (typeof value === 'symbol' && value !== NO_KEY))
+      throw unstorable(path, `a ${typeof value}`);
     if (typeof value !== 'object' || value === null) return this.#count(leafSize(value));
     if (path.length > NESTING_MAX) throw unstorable(path, `a value that is over ${NESTING_MAX} deep`);
     const kind = kindOf(value);

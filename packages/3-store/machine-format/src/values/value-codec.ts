@@ -11,6 +11,7 @@ import {
   Tokenizer,
   Type,
 } from 'cborg';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import { type Bytes, copyOfBytes, formOf, PLAIN, viewOf } from './byte-forms.js';
 import { wtf8Decode, wtf8Encode } from './half-pairs.js';
 import { dateOf, decodePlain, encodePlain, NOT_PLAIN, TAG, TOO_LARGE } from './plain-values.js';
@@ -35,6 +36,8 @@ const ENCODING: EncodeOptions = {
       return [new Token(Type.tag, value < 0n ? TAG.negativeBigint : TAG.bigint), new Token(Type.bytes, bytes)];
     },
     Date: (date: Date) => [new Token(Type.tag, TAG.date), new Token(Type.float, date.getTime() / 1_000)],
+    // It is `NO_KEY`. Earlier releases skip the tag, and have `undefined` for that instance.
+    symbol: () => [new Token(Type.tag, TAG.selfDescribed), new Token(Type.undefined, undefined)],
     Uint8Array: bytesTokens,
     ArrayBuffer: bytesTokens,
     Set: (set: Set<unknown>, _, options) => [new Token(Type.tag, TAG.set), objectToTokens([...set], options)],
@@ -101,7 +104,7 @@ function bytesTokens(bytes: Bytes): Token[] | null {
 
 /** Stored arguments may have the tag before their list, where it means nothing. */
 function markedValueOf(value: unknown): unknown {
-  if (kindOf(value) !== 'bytes') return value;
+  if (kindOf(value) !== 'bytes') return value === undefined ? NO_KEY : value;
   return copyOfBytes(value as Bytes, (formOf(value as Bytes) ?? PLAIN) + 1);
 }
 

@@ -1,3 +1,4 @@
+import { NO_KEY } from '@flotilla/protocol/internal';
 import { formOf } from './byte-forms.js';
 
 /** What a value is to Flotilla. `other` cannot be stored. */
@@ -14,7 +15,7 @@ const KINDS_BY_TAG: Readonly<Record<string, Kind>> = {
 
 /** The kind of a value of any realm. An instance of a subclass is `other`, because it would lose its methods. */
 export function kindOf(value: unknown): Kind {
-  if (typeof value === 'function' || typeof value === 'symbol') return 'other';
+  if (typeof value === 'function' || (typeof value === 'symbol' && value !== NO_KEY)) return 'other';
   if (typeof value !== 'object' || value === null) return 'primitive';
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return 'object';

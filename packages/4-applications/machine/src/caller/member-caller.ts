@@ -14,7 +14,7 @@ import {
   type StateDecoder,
   type StateReader,
 } from '@flotilla/client/internal/machine';
-import { ANY_VERSION, type Batch, type Call, encodeBatch, instanceOfHead } from '@flotilla/protocol/internal';
+import { ANY_VERSION, type Batch, type Call, encodeBatch, instanceOfHead, NO_KEY } from '@flotilla/protocol/internal';
 import {
   callOf,
   type InstanceState,
@@ -89,7 +89,7 @@ export class MemberCaller implements MachineCaller {
     const state = await this.#decoderOf(headKey)(await fetchPairs(client, stateKeysOf(headKey), options));
     const key = instanceOfHead(utf8Encode(headKey))?.key;
     const now = timeAfter(state.head.timeMs, runtime.wallClock());
-    return this.#code.query(state, version, call, { key, now, caller: undefined });
+    return this.#code.query(state, version, call, { key: key ?? NO_KEY, now, caller: undefined });
   }
 
   readonly #sendCommands: Send = async (headKey, calls, options) => {

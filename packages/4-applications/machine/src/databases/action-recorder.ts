@@ -5,6 +5,7 @@ import { toHex } from '@flotilla/bytes/internal';
 import { checkSize, invalidArgument, invariant } from '@flotilla/errors/internal';
 import { decodeValue, encodeValue, timeOfTimer, workOfTimer } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { type InstanceName, NO_KEY, withInstanceKey } from '@flotilla/protocol/internal';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../machine-types.js';
 import { runContext } from '../instance/run-context.js';
@@ -50,7 +51,7 @@ export interface RecordedActions {
 
 /** Why a command runs, if no caller has asked for it. */
 export interface CommandOrigin {
-  readonly sender?: CommandContext['sender'];
+  readonly sender?: InstanceName | undefined;
   readonly dueTimer?: string | undefined;
 }
 
@@ -130,7 +131,7 @@ export class ActionRecorder implements RecordedActions {
     };
     return {
       now,
-      sender,
+      sender: sender && withInstanceKey(sender),
       resultLost: dueTimer !== undefined && workOfTimer(dueTimer)?.resultLost === true,
       schedule: (...args) => action('schedule', args),
       // A column without a timer has NULL.
@@ -176,7 +177,7 @@ export class ActionRecorder implements RecordedActions {
     const { context } = runContext(
       {
         machine: '',
-        key: undefined,
+        key: NO_KEY,
         caller: undefined,
         now,
         dueTimer,

@@ -1,10 +1,15 @@
 import type { InstanceOptions, OutboxItem, ScheduledCommand } from '@flotilla/client';
-import type { BackupPoint, PointChoice, RestoreProgress } from '@flotilla/protocol/internal';
+import {
+  type BackupPoint,
+  type InstanceKey,
+  type PointChoice,
+  type RestoreProgress,
+} from '@flotilla/protocol/internal';
 
 /** Options for `copyTo`. The timeout is for each step. */
 export interface CopyToOptions extends InstanceOptions {
   /** Default: the tenant without a key. */
-  readonly key?: string | undefined;
+  readonly key?: InstanceKey;
 }
 
 /** Options for `copyFrom`. For the place that its own option `backups` names, a member uses the secrets given there. */
@@ -12,7 +17,7 @@ export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'>, Poi
   /** How many of the first migrations the file has, if neither Flotilla, Drizzle nor Prisma has noted that in it. */
   readonly baseline?: number;
   /** For a backup: the tenant to take from it (default: the one with the same key). */
-  readonly sourceKey?: string | undefined;
+  readonly sourceKey?: InstanceKey;
   /** Called while a point of automatic backups is read. */
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
   /**
@@ -67,7 +72,7 @@ export interface TenantCopies {
    * meanwhile. Rejects with InvalidArgument if it does not exist.
    */
   vacuum(
-    key?: string,
+    key?: InstanceKey,
     options?: Omit<InstanceOptions, 'consistency'>,
   ): Promise<{ readonly bytesBefore: number; readonly bytes: number }>;
 }

@@ -1,5 +1,5 @@
 import { checkSize, type FlotillaError, incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
-import type { Call } from '@flotilla/protocol/internal';
+import { type Call, chosenKey, NO_KEY } from '@flotilla/protocol/internal';
 import {
   asUser,
   checkState,
@@ -192,7 +192,7 @@ export class MachineCode {
     const before = state.current.version === 0 ? NO_VALUES : this.indexValuesOf(version, state);
     const [index, error] =
       [...failures, ...(before.excesses.size > 0 ? [] : excesses)].find(([name]) => !before.failures.has(name)) ?? [];
-    return index === undefined ? run : { ...run, indexFailure: { index, key: circumstances.key, error } };
+    return index === undefined ? run : { ...run, indexFailure: { index, key: chosenKey(circumstances.key), error } };
   }
 
   canMigrate(version: number, state: InstanceState): boolean {
@@ -319,7 +319,7 @@ export class MachineCode {
 }
 
 function checkKey({ keyed }: AnyMachine, { key }: Pick<QueryContext, 'key'>): void {
-  if (keyed === true && key === undefined) throw invalidArgument('key', 'this machine is keyed, so a call needs a key');
+  if (keyed === true && key === NO_KEY) throw invalidArgument('key', 'this machine is keyed, so a call needs a key');
 }
 
 /** Whatever the functions change is dropped. */

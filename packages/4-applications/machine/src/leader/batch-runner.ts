@@ -24,7 +24,14 @@ import { timeAfter } from '../instance/instance-time.js';
 import type { MachineCode, Run } from '../instance/machine-code.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import type { Circumstances } from '../instance/run-context.js';
-import { type Batch, type Call, toOneByteString } from '@flotilla/protocol/internal';
+import {
+  type Batch,
+  type Call,
+  type InstanceName,
+  NO_KEY,
+  toOneByteString,
+  withInstanceKey,
+} from '@flotilla/protocol/internal';
 import type { Post } from '../outbox/outgoing.js';
 import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
@@ -49,7 +56,7 @@ export interface Message {
   readonly call: Call;
   /** What its delivery frees at the sender. By that much, its receiver may grow at a full quota. */
   readonly freedBytes: number;
-  readonly sender: Circumstances['sender'];
+  readonly sender: InstanceName;
   readonly receipt: (refusal: Failure | undefined) => Put;
 }
 
@@ -207,7 +214,7 @@ export class BatchRunner {
       } catch (error) {
         hasFailed = true;
         changes.dropTimer(id);
-        const { machine, userKey: key } = address;
+        const { machine, userKey: key = NO_KEY } = address;
         failures.push({ machine, key, ...scheduledCommandOf(id, call), error: thrownBy(error) });
         failedWork.push(this.#keepFailedTimer(plan, id, call, thrownBy(error)));
       }
@@ -241,7 +248,7 @@ export class BatchRunner {
       if (missing !== undefined) return { refusals, thrown, wait: { for: 'code', reason: missing } };
       let refusal: Failure | undefined;
       try {
-        const origin = { sender, argumentsVersion: item.version };
+        const origin = { sender: withInstanceKey(sender), argumentsVersion: item.version };
         const wait = this.#runAccepted(plan, { ...call, trace: item.trace }, origin, freedBytes);
         if (wait !== undefined) return { refusals, thrown, wait };
       } catch (error) {
@@ -313,7 +320,7 @@ export class BatchRunner {
     const { timers } = changes;
     return {
       machine: address.machine,
-      key: address.userKey,
+      key: address.userKey ?? NO_KEY,
       now,
       caller,
       sender,

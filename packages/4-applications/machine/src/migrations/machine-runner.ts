@@ -167,8 +167,9 @@ class Context implements CommandContext {
     this.#seed = seed;
   }
 
-  get key(): string | undefined {
-    return instanceOfHead(this.#head)?.key;
+  /** A logged command must see what it saw when it first ran, and not `NO_KEY`. */
+  get key(): string {
+    return instanceOfHead(this.#head)?.key as string;
   }
 
   readonly random = (): number => (this.#numbers ??= new Prng(this.#seed)).float();

@@ -3,6 +3,7 @@ import { type ClusterNode, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { type Backoff, backoffMs, onAbort, withDeadline } from '@flotilla/runtime/internal';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import type { EffectContext } from '../contexts.js';
 import { isDatabase } from '../databases/database.js';
 import { versionsOf } from '../define-machine.js';
@@ -95,7 +96,7 @@ export class EffectCode {
     const run = async (cutOff: AbortSignal): Promise<unknown> => {
       const context = {
         id,
-        key: address.userKey,
+        key: address.userKey ?? NO_KEY,
         attempt,
         argumentsVersion: version,
         signal: cutOff,

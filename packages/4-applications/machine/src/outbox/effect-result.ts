@@ -7,6 +7,7 @@ import {
   kindOf,
   type StoredOutboxItem,
 } from '@flotilla/machine-format/internal';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import { versionsOf } from '../define-machine.js';
 import type { AnyMachine } from '../machine-types.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
@@ -113,6 +114,7 @@ function plainCopyOf(root: unknown): unknown {
   function copy(value: unknown): unknown {
     // Each part takes at least a byte.
     checkSizeSoFar('the result', ++parts, ARGUMENT_BYTES_MAX);
+    if (value === NO_KEY) return value;
     if (typeof value === 'function' || typeof value === 'symbol' || ancestors.has(value)) return undefined;
     if (typeof value !== 'object' || value === null) return value;
     ancestors.add(value);

@@ -4,7 +4,7 @@ import {
   FAILED_PREFIX,
   intactOutboxItem,
   MAILBOX,
-  type OutboxItem,
+  type StoredOutboxItem,
   OUTBOX_PREFIX,
   RECEIPT_PREFIX,
 } from '@flotilla/machine-format/internal';
@@ -171,13 +171,13 @@ export class OutboxIndex implements StoreIndex {
     else this.#counts.delete(owner);
   }
 
-  #newQueue(found: QueueName, effect: OutboxItem | undefined): WorkQueue {
+  #newQueue(found: QueueName, effect: StoredOutboxItem | undefined): WorkQueue {
     const queue = { ...found, keys: new Set<string>(), pool: this.#poolOf(found, effect), isParked: false, readyAt: 0 };
     this.#queues.set(found.owner + found.prefix, queue);
     return queue;
   }
 
-  #poolOf({ kind, machine }: QueueName, effect: OutboxItem | undefined): Pool {
+  #poolOf({ kind, machine }: QueueName, effect: StoredOutboxItem | undefined): Pool {
     const limit = typeof effect?.concurrency === 'number' ? effect.concurrency : undefined;
     const name = limit === undefined ? `${kind} ${machine}` : `${kind} ${machine} ${limit} ${effect?.name}`;
     let pool = this.#pools.get(name);

@@ -11,14 +11,13 @@ import {
   type Rule,
   TEXT,
 } from '@flotilla/errors/internal';
-import { headKeyOf, MACHINE_NAME, traceHeadersOf } from '@flotilla/protocol/internal';
+import { headKeyOf, type InstanceName, keyInOptions, MACHINE_NAME, traceHeadersOf } from '@flotilla/protocol/internal';
 import {
   AWAITED_PREFIX,
   decodeValue,
   encodeChecked,
   encodeValue,
   OUTBOX_PREFIX,
-  type OutboxItem,
   type StoredOutboxItem,
   type ValueLimit,
 } from '@flotilla/machine-format/internal';
@@ -76,7 +75,7 @@ export interface OutgoingParts {
   readonly keysOfWork?: (id: string) => readonly string[];
 }
 
-type NewItem = Omit<OutboxItem, 'createdAtMs' | 'failures'>;
+type NewItem = Omit<StoredOutboxItem, 'createdAtMs' | 'failures'>;
 type Sender = Pick<AnyMachine, 'commands' | 'effects' | 'version'>;
 
 /** The effects and messages of one run of a command. Its methods throw InvalidArgument and LimitExceeded. */
@@ -211,7 +210,7 @@ export function itemName(timeMs: number, id: string, number: number = 0): string
 }
 
 /** The suffix of a new message. Each replica appends its position. Receivers with the same hash share a queue. */
-export function queueOf({ machine, key }: Receiver): string {
+export function queueOf({ machine, key }: InstanceName): string {
   return `${OUTBOX_PREFIX}to-${crc32c(utf8Encode(headKeyOf(key, machine))).toString(36)}/`;
 }
 
@@ -219,7 +218,7 @@ const NOTHING = new Uint8Array(0);
 
 /** Reads the arguments of `this.send`. @throws {FlotillaError} InvalidArgument */
 export function messageOf([first, ...rest]: readonly unknown[]): {
-  readonly receiver: Receiver;
+  readonly receiver: InstanceName & Pick<Receiver, 'failed'>;
   readonly command: string;
   readonly args: readonly unknown[];
 } {
@@ -229,7 +228,7 @@ export function messageOf([first, ...rest]: readonly unknown[]): {
   checkOptionNames(receiver, ['machine', 'key', 'failed']);
   check('machine', receiver.machine, MACHINE_NAME);
   check('command', command, TEXT);
-  return { receiver, command: command as string, args };
+  return { receiver: { ...receiver, key: keyInOptions(receiver) }, command: command as string, args };
 }
 
 /** @throws {FlotillaError} InvalidArgument */

@@ -2,6 +2,7 @@ import { equals } from '@flotilla/bytes';
 import type { ClusterNode } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
 import { intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import { withInstanceKey } from '@flotilla/protocol/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
@@ -48,7 +49,9 @@ export class Recorder {
     const failures = await this.#edit(turn, (outbox) => {
       const waiting = endings.flatMap(({ suffix, error }) => {
         const item = outbox.itemAt(suffix);
-        return item?.to === undefined ? [] : { suffix, item, error: error && { ...error, to: item.to } };
+        return item?.to === undefined
+          ? []
+          : { suffix, item, error: error && { ...error, to: withInstanceKey(item.to) } };
       });
       return outbox.end(waiting, this.#parts.clock.nowMs());
     });

@@ -29,6 +29,7 @@ import {
   entriesPrefix,
   headOfEntry,
   keyspacePrefix,
+  NO_KEY,
   STATE_CALL,
   toOneByteString,
 } from '@flotilla/protocol/internal';
@@ -207,7 +208,7 @@ export class Queries {
     const { runtime, clock, meter } = this.#parts;
     const begun = runtime.now();
     const context = {
-      key: address.userKey,
+      key: address.userKey ?? NO_KEY,
       now: timeAfter(state.head.timeMs, clock.nowMs()),
       argumentsVersion,
       get caller() {

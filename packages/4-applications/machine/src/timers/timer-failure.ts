@@ -1,5 +1,6 @@
 import type { ScheduledCommand } from '@flotilla/client';
 import { shown } from '@flotilla/errors/internal';
+import type { InstanceKey } from '@flotilla/protocol';
 
 declare const console: { error(...parts: unknown[]): void };
 
@@ -10,7 +11,7 @@ declare const console: { error(...parts: unknown[]): void };
 export interface TimerFailure extends ScheduledCommand {
   readonly machine: string;
   /** The key of the instance. */
-  readonly key: string | undefined;
+  readonly key: InstanceKey;
   readonly error: unknown;
 }
 

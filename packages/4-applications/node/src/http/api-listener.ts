@@ -23,6 +23,8 @@ import { NodeRequest } from './node-request.js';
 
 /** A proxy sends requests as soon as the port is open. They wait this long for the node, in ms. */
 const START_MS = 10_000;
+/** From this cluster level on, all servers take the field `noKey`. */
+const NO_KEY_LEVEL = 12;
 
 /** The HTTP API of a server, on all its listeners. */
 export class ApiListener {
@@ -100,6 +102,7 @@ export class ApiListener {
       access: internalsOf(open.endpoint).access,
       databases: open.files.databases.size === 0 ? undefined : servedDatabases(client, open.files, this.#logger),
       allowedOrigins: this.#config.allowedOrigins,
+      mayOmitKey: () => !open.node.mayUse(NO_KEY_LEVEL),
       answered: (route, status, ms) => this.#metrics.answered(route, status, ms),
       failed: (failure) => this.#logger.error('http.failed', failure),
     }));

@@ -17,6 +17,7 @@ import {
   UPLOAD_BYTES_PER_LIMIT,
   writeTenants,
 } from '@flotilla/tenants/internal';
+import { NO_KEY } from '@flotilla/protocol/internal';
 import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
 import type { MemberFiles } from './member-files.js';
@@ -43,7 +44,7 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
   const tenantsOf = (name: string): ServedTenants => ({
     fileBytesMax: UPLOAD_BYTES_PER_LIMIT * (databases.get(name)?.tenantBytesMax ?? 0),
     page: (options) => tenantPage(client, name, options),
-    remove: (key) => client.machine(name).remove(key),
+    remove: (key) => client.machine(name).remove(key ?? NO_KEY),
     async rows(given, question, signal) {
       const key = checkTenantKey(given, name);
       return (await factsOfTenant(client, key)) && (await rowsOfTenant(parts, key, question, { signal }));

@@ -4,7 +4,7 @@ import type { CallerParts } from '@flotilla/client/internal/machine';
 import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration, RestoreReport } from '@flotilla/machine';
 import type { MigrationIdentity } from '@flotilla/machine/internal';
-import type { RestoreProgress } from '@flotilla/protocol/internal';
+import { chosenKey, type InstanceKey, type RestoreProgress } from '@flotilla/protocol/internal';
 import {
   checkTenantKey,
   copyOfTenant,
@@ -49,7 +49,7 @@ export interface TenantSource {
   readonly from: string | ChosenPoint;
   readonly baseline: number;
   /** For a backup: the key of the tenant in it, if that is another one. */
-  readonly sourceKey?: string | undefined;
+  readonly sourceKey?: InstanceKey | undefined;
   /** For a backup: a folder with space for the tenant. */
   readonly scratch: string;
   /** Whether its database is known to set timers. */
@@ -80,7 +80,7 @@ export async function copyFileToTenant(
   const { from, sourceKey, scratch, onProgress } = source;
   if (typeof from === 'string' && !(await onFile('read', from, () => isBackup(from))))
     return await copyPlainFile(parts, key, { ...source, from }, options);
-  const wanted = sourceKey === undefined ? key : checkTenantKey(sourceKey, databaseOf(key));
+  const wanted = sourceKey === undefined ? key : checkTenantKey(chosenKey(sourceKey), databaseOf(key));
   const backup = new TenantBackup(from, { signal: options.signal, onProgress });
   await using file = await backup.file(wanted, scratch);
   const pending = migrationsLackedBy(file, await givenMigrations(parts, key, options), source.historyInFile);

@@ -12,7 +12,6 @@ import {
   PATH,
   type Rules,
   SIGNAL,
-  TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
 import type { PendingMigration, TenantCopies } from '@flotilla/machine';
@@ -24,6 +23,7 @@ import {
   tenantName,
   vacuumTenant,
 } from '@flotilla/tenants/internal';
+import { chosenKey, keyInArguments, keyInOptions } from '@flotilla/protocol/internal';
 import { waitingForStart, whenServing } from '../embedded/wait-for-start.js';
 import { parsePath } from '../files/parse-path.js';
 import { choosePoint, fileAt, LOCATION, POINT_OPTION_NAMES } from '../restore/chosen-point.js';
@@ -33,7 +33,7 @@ import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 /** How long a call that needs this member's migrations waits for their check by default (ms). */
 const READY_MS = 60_000;
 const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
-const COPY_FROM_RULES = { baseline: WHOLE, sourceKey: TEXT, onProgress: FUNCTION, onMigrations: FUNCTION };
+const COPY_FROM_RULES = { baseline: WHOLE, onProgress: FUNCTION, onMigrations: FUNCTION };
 
 /** What `member.machine(name)` gives for a database. */
 export function tenantsOnMember(
@@ -60,12 +60,13 @@ export function tenantsOnMember(
       gate.run(async () => {
         check('path', path, PATH);
         checkCopy(given, { consistency: oneOf('linearizable', 'stale', 'local') });
-        const { key, ...wait } = given;
+        const [key, { key: _key, ...wait }] = [keyInOptions(given), given];
         const target = resolve(parsePath(path, 'path'));
         await copyTenantToFile(callerPartsOf(await client(wait)), checkTenantKey(key, name), target, wait);
       }),
-    vacuum: (key, wait = {}) =>
+    vacuum: (...given) =>
       gate.run(async () => {
+        const [key, wait = {}] = [keyInArguments(given), given[1]];
         checkOptionNames(wait, Object.keys(WAIT_RULES));
         checkOptions(wait, WAIT_RULES);
         return await vacuumTenant(await client(wait), checkTenantKey(key, name), wait);
@@ -73,10 +74,11 @@ export function tenantsOnMember(
     copyFrom: (path, given = {}) =>
       gate.run(async () => {
         check('path', path, LOCATION);
-        checkCopy(given, COPY_FROM_RULES, POINT_OPTION_NAMES);
-        const { key, baseline = 0, sourceKey, onProgress, onMigrations, ...rest } = given;
+        checkCopy(given, COPY_FROM_RULES, ['sourceKey', ...POINT_OPTION_NAMES]);
+        const { key: _key, baseline = 0, sourceKey, onProgress, onMigrations, ...rest } = given;
         const { at, cluster, credentials, encryptionKey, ...wait } = rest;
-        const qualified = checkTenantKey(key, name);
+        const qualified = checkTenantKey(keyInOptions(given), name);
+        if ('sourceKey' in given) chosenKey(sourceKey, 'sourceKey');
         const choice = { at, cluster, credentials, encryptionKey };
         await untilAccepted(wait);
         const connected = await client(wait);

@@ -1,6 +1,7 @@
 // Calls a command or a query with its `db`.
 import { checkOptions, check, FLAG, invalidArgument } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { NO_KEY } from '@flotilla/machine';
 import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
 import type { Database, SqlColumn, SqlParameters, Statement, StatementOptions } from '../database-api.js';
@@ -41,6 +42,7 @@ function databaseOf(run: CallStatements): Database {
   const prepare = <Row>(sql: string, options?: StatementOptions): Statement<Row> =>
     new StatementHandle(run, sql, options);
   return {
+    key: NO_KEY,
     now: Math.floor(systemRuntime.wallClock()),
     schedule: onlyInCommands,
     cancel: onlyInCommands,

@@ -14,6 +14,7 @@ import {
   type RunSpec,
   type SizeLimit,
 } from '@flotilla/tenants/internal';
+import { NO_KEY } from '@flotilla/machine';
 import type { CallTarget } from '../commands/call-statements.js';
 import { runFunction } from '../commands/database-handle.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
@@ -115,7 +116,7 @@ export function runFunctionOf(
   const work = (db: Database): unknown => {
     Object.assign(
       db,
-      { key: publicKeyOf(key) ?? undefined, caller, now: nowMs },
+      { key: publicKeyOf(key) ?? NO_KEY, caller, now: nowMs },
       actions?.recorder.begin(actions.index, actions.origin),
     );
     if (readsCaller !== undefined) Object.defineProperty(db, 'caller', { get: () => (readsCaller(), caller) });

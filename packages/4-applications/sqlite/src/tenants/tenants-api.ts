@@ -1,6 +1,7 @@
 import type { CommandOptions, Instances, Tenants } from '@flotilla/client';
 import type { EffectContext, Effects, Machine, Member, PlainData, TenantCopies } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
+import type { InstanceKey } from '@flotilla/machine';
 import type { Database, SqlCalls, SqlFunctions, SqliteDefinition } from '../sqlite-api.js';
 
 export type { CopyFromOptions, CopyToOptions, PendingMigration, RestoreReport } from '@flotilla/machine';
@@ -85,5 +86,5 @@ export interface TenantsMember<Commands extends SqlFunctions, Queries extends Sq
    * A tenant, which its first command creates. Each command takes effect exactly once, and your commands to one tenant
    * do so in the order of your calls. Without a key, it names one more tenant.
    */
-  of(key?: string, options?: CommandOptions): SqlCalls<Commands> & SqlCalls<Queries>;
+  of(key?: InstanceKey, options?: CommandOptions): SqlCalls<Commands> & SqlCalls<Queries>;
 }

@@ -1,6 +1,6 @@
 // What an operator sees of tenants. It comes from their records, so no file is opened.
 import type { FlotillaClient, InstanceOptions, PageOptions } from '@flotilla/client';
-import { qualifiedKey } from '@flotilla/protocol/internal';
+import { chosenKey, qualifiedKey } from '@flotilla/protocol/internal';
 import { headOfTenant, NO_KEY, publicKeyOf, recordIn } from '../format/tenant-record.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 
@@ -33,6 +33,8 @@ export async function tenantPage(
   options: PageOptions & { readonly prefix?: string },
 ): Promise<{ readonly tenants: TenantFacts[]; readonly cursor: string | undefined }> {
   const { items, cursor } = await client.machine(database).list(options).page();
-  const facts = await Promise.all(items.map((key) => factsOfTenant(client, qualifiedKey(database, key ?? NO_KEY))));
+  const facts = await Promise.all(
+    items.map((key) => factsOfTenant(client, qualifiedKey(database, chosenKey(key) ?? NO_KEY))),
+  );
   return { tenants: facts.filter((each) => each !== undefined), cursor };
 }

@@ -1,9 +1,10 @@
 import { equals } from '@flotilla/bytes';
 import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
+import { type InstanceKey, NO_KEY } from '@flotilla/protocol/internal';
 import { valueText } from './value-text.js';
 
-/** The key of an instance; undefined for the one without a key. */
-export type Key = string | undefined;
+/** The key of an instance; `NO_KEY` for the one without a key. */
+export type Key = InstanceKey;
 
 /** An instance of any machine. */
 export interface InstanceName {
@@ -60,7 +61,7 @@ export function outcomeText({ bytes, isThrown }: Outcome): string {
 /** Such as `the command add("apple", 3) on the key "berlin"`. */
 export function callText(call: DrawnCall): string {
   const kind = call.sender === undefined ? (call.isCommand ? 'command' : 'query') : 'message';
-  const place = call.key === undefined ? '' : ` on the key ${valueText(call.key)}`;
+  const place = call.key === NO_KEY ? '' : ` on the key ${valueText(call.key)}`;
   return `the ${call.isTimer === true ? 'timer' : kind} ${invocationText(call)}${place}`;
 }
 

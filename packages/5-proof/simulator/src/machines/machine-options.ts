@@ -1,6 +1,7 @@
 import type { StateMachine } from '@flotilla/cluster';
 import type { AnyMachine, Machines, StandIns, StateOf } from '@flotilla/machine';
 import type { Prng } from '@flotilla/runtime/virtual';
+import type { InstanceKey } from '@flotilla/protocol/internal';
 import type { Invariants } from './user-invariants.js';
 
 /** A typed machine, or a function that creates a machine over bytes in its first state. */
@@ -34,7 +35,7 @@ interface TrialOptions<M> {
   readonly invariants?: NoInfer<M extends Testable ? Invariants<Checked<M>> : InvariantsOfAll<M>> | undefined;
   /** The instances of a typed machine to call (default: three). */
   readonly keys?:
-    | NoInfer<M extends Testable ? readonly string[] : { readonly [Name in keyof M]?: readonly string[] }>
+    | NoInfer<M extends Testable ? readonly InstanceKey[] : { readonly [Name in keyof M]?: readonly InstanceKey[] }>
     | undefined;
   /** Names from which each call of a typed machine draws its `this.caller` (default: it is undefined). */
   readonly callers?: readonly string[] | undefined;

@@ -18,7 +18,7 @@ const order = defineMachine({
     place(_, count: number) {
       this.send({ machine: 'stock', key: 'tea', failed: 'refused' }, 'reserve', count);
     },
-    refused: (state, { to, code }: Failure) => void state.refusals.add(`${to?.machine} ${to?.key} ${code}`),
+    refused: (state, { to, code }: Failure) => void state.refusals.add(`${to?.machine} ${String(to?.key)} ${code}`),
     reserved(state, count: number) {
       state.held += count;
       this.cancel(state.mail);

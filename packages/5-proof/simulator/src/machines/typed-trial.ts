@@ -1,6 +1,6 @@
 import { badArgument, check, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
 import { type AnyMachine, checkStandIns, type Effects, machinesByName } from '@flotilla/machine/internal';
-import { DEFAULT_MACHINE, headKeyOf, MACHINE_NAME } from '@flotilla/protocol/internal';
+import { chosenKey, DEFAULT_MACHINE, headKeyOf, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import { BUSY_INSTANCES, machineSubject } from '../subjects/machine-subject.js';
 import type { ApplicationTest } from './application-model.js';
@@ -76,7 +76,7 @@ function checkedTest(watched: WatchedMachine, options: UncheckedOptions, path: s
   const { calls, keys = BUSY_INSTANCES, callers, invariants = {} } = options;
   if (!Array.isArray(keys) || keys.length === 0)
     throw badArgument(`keys${path}`, 'be an array with at least one key', keys);
-  for (const key of keys) headKeyOf(key);
+  for (const key of keys) headKeyOf(chosenKey(key, `keys${path}`));
   if (callers !== undefined && !areNames(callers))
     throw badArgument('callers', 'be an array with at least one name', callers);
   const { commands, queries } = watched.original;

@@ -3,6 +3,7 @@ import type { AnyMachine, CommandContext, EffectContext, Failure } from '@flotil
 import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { type Effects, messageOf } from '@flotilla/machine/internal';
 import { Prng } from '@flotilla/runtime/virtual';
+import { NO_KEY, withInstanceKey } from '@flotilla/protocol/internal';
 import type { DrawnCall, InstanceName, Outcome } from './call-outcome.js';
 
 /** An effect, or a message with its receiver. */
@@ -80,9 +81,11 @@ export function recordingOutbox(
       add({ name, args, done: options.done, failed: options.failed }, (item) => real.effect(name, [item], options)),
     send(...given: unknown[]) {
       const { receiver, command: name, args } = messageOf(given);
-      const { machine, key, failed } = receiver;
+      const { machine, key = NO_KEY, failed } = receiver;
       if (hasReceiver(machine, name))
-        return add({ name, args, to: { machine, key }, failed }, (item) => real.send(receiver, name, item));
+        return add({ name, args, to: { machine, key }, failed }, (item) =>
+          real.send(withInstanceKey(receiver), name, item),
+        );
       undelivered.push(`${machine}.${name}`);
       return unusedId();
     },
@@ -91,7 +94,7 @@ export function recordingOutbox(
 
 /** The call that a message makes. */
 export function deliveryOf({ number, name, args, from, version, to, depth }: Sent): DrawnCall {
-  return { number, isCommand: true, key: to?.key, name, args, sender: from, senderVersion: version, depth };
+  return { number, isCommand: true, key: to?.key ?? NO_KEY, name, args, sender: from, senderVersion: version, depth };
 }
 
 /** The call of `done` or `failed`. @param ending The result or the error */

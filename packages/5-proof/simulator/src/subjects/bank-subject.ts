@@ -29,8 +29,8 @@ export function bankSubject(): Subject {
       },
       credit(state, amount: number, number: number) {
         if (amount === UNLUCKY) throw new RangeError('refused');
-        if (number < (state.last.get(this.sender?.key) ?? 0)) state.overtaken++;
-        state.last.set(this.sender?.key, number);
+        if (number < (state.last.get(String(this.sender?.key)) ?? 0)) state.overtaken++;
+        state.last.set(String(this.sender?.key), number);
         state.balance += amount;
       },
       withdraw(state, amount: number) {

@@ -7,6 +7,7 @@ import {
   decodeCommand,
   errorOfAnswer,
   instanceOfHead,
+  NO_KEY,
 } from '@flotilla/protocol/internal';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, isSame, type Key, type Outcome, outcomeText } from '../machines/call-outcome.js';
@@ -94,7 +95,7 @@ export class MachineOracle {
 
   #appliedForLeader(operation: CallOperation): void {
     if (operation.effect === undefined) return;
-    const key = instanceOfHead(operation.key)?.key;
+    const key = instanceOfHead(operation.key)?.key ?? NO_KEY;
     const entry = decodeEntry(operation.body);
     this.outbox.count(entry);
     if (!this.outbox.apply(key, entry))

@@ -42,9 +42,9 @@ export class ShopServices {
     return {
       charge: (effect, cents) =>
         this.#call(life, effect, () => {
-          if (!this.#charges.has(effect.id)) this.#charges.set(effect.id, { order: effect.key, cents });
+          if (!this.#charges.has(effect.id)) this.#charges.set(effect.id, { order: String(effect.key), cents });
         }),
-      ship: (effect) => this.#call(life, effect, () => this.shipped.add(effect.key)),
+      ship: (effect) => this.#call(life, effect, () => this.shipped.add(String(effect.key))),
       refund: (effect, charge) => this.#call(life, effect, () => this.#refunded.add(charge)),
     };
   }

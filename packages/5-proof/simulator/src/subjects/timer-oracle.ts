@@ -5,7 +5,7 @@ import {
   decodeValue,
   FAILED_PREFIX,
   isObject,
-  type OutboxItem,
+  type StoredOutboxItem,
   TIMER_PREFIX,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
@@ -67,7 +67,7 @@ export function applyTimerEntry(place: TimerContext, entry: ChangeEntry): void {
 }
 
 /** The timers that an entry keeps as failed work, by the ids of their items. */
-function keptIn({ puts }: ChangeEntry): Map<string, OutboxItem> {
+function keptIn({ puts }: ChangeEntry): Map<string, StoredOutboxItem> {
   const items = puts
     .filter(({ suffix }) => suffix.startsWith(FAILED_PREFIX))
     .map(({ value }) => decodeOutboxItem(value));

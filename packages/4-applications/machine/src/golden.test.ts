@@ -1,13 +1,14 @@
 // The formats of cluster level 4. Released bytes never change.
 import { type Codec, decode as decodeBy, fromHex, toHex } from '@flotilla/bytes/internal';
 import { isFlotillaError, malformed } from '@flotilla/errors/internal';
-import { decodeBatch, encodeBatch, encodeWith, headKeyOf } from '@flotilla/protocol/internal';
+import { decodeBatch, encodeBatch, encodeWith, headKeyOf, NO_KEY } from '@flotilla/protocol/internal';
 import {
   callOf,
   decodeHead,
   decodeReply,
   decodeTimer,
   decodeTrace,
+  decodeValue,
   encodeHead,
   encodeReply,
   encodeTimer,
@@ -224,4 +225,13 @@ test.each(FORMATS)(
 
 test('a receipt of release 0.5 is read', () => {
   expect(decodeReceipt(fromHex('0109017301016e016d'))).toEqual(receipt);
+});
+
+test.each([
+  ['plain bytes', byte, '4109'],
+  ['a Buffer', decodeValue(fromHex('d9d9f74109')), 'd9d9f74109'],
+  ['an ArrayBuffer', byte.buffer, 'd9d9f7d9d9f74109'],
+  ['NO_KEY', NO_KEY, 'd9d9f7f7'],
+])('%s keeps its bytes', (_, value, hex) => {
+  expect([toHex(encodeValue(value)), decodeValue(fromHex(hex))]).toStrictEqual([hex, value]);
 });

@@ -26,7 +26,7 @@ describe('calls', () => {
     expect(await tenants.of('a').texts()).toEqual(texts);
     expect(await members[0]!.of('Ü/{b}').texts()).toEqual([Uint8Array.of(1)]);
     expect([await tenants.of().who(), await tenants.of('a').who()]).toEqual([
-      [undefined, undefined],
+      [NO_KEY, undefined],
       ['a', undefined],
     ]);
     expect(
@@ -34,7 +34,7 @@ describe('calls', () => {
         .list()
         .page()
         .then(({ items }) => items),
-    ).toEqual([undefined, 'a', 'Ü/{b}']);
+    ).toEqual([NO_KEY, 'a', 'Ü/{b}']);
     expect(
       await tenants
         .list({ prefix: 'a', query: 'count' })

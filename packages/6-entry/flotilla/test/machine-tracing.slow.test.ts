@@ -84,7 +84,7 @@ test('each call of a member, of a client and over HTTP has one trace through its
   const traces = await Promise.all([0, 1, 0, 1, 0, 1].map((at) => inNewTrace(() => callers[at]!.pay())));
   const overHttp = 'a'.repeat(32);
   const headers = { traceparent: `00-${overHttp}-${'b'.repeat(16)}-01`, tracestate: 'vendor=1' };
-  const body = JSON.stringify({ machine: 'order', name: 'pay' });
+  const body = JSON.stringify({ machine: 'order', noKey: true, name: 'pay' });
   await httpApi(await member.client(), { auth: 'none' })(
     new Request('http://localhost/v1/command', { method: 'POST', headers, body }),
   );

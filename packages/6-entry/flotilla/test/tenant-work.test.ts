@@ -387,5 +387,5 @@ test('functions that are written within `defineDatabase` have their names checke
     },
   });
   expectTypeOf(commands.invite).returns.toEqualTypeOf<string>();
-  expectTypeOf(queries!.key).returns.toEqualTypeOf<string | undefined>();
+  expectTypeOf(queries!.key).returns.toEqualTypeOf<string>();
 });

@@ -1,7 +1,7 @@
 import type { MetricsRegistry } from '@flotilla/cluster';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
-import { intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import { intactOutboxItem, type OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { WorkQueue } from './outbox-index.js';
@@ -50,7 +50,7 @@ export class OutboxMonitor {
   }
 
   /** An item has failed for good. */
-  failed({ machine }: InstanceAddress, item: StoredOutboxItem): void {
+  failed({ machine }: InstanceAddress, item: OutboxItem): void {
     const series = `${kindOf(item)} ${machine}`;
     this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
   }
@@ -109,13 +109,13 @@ export class OutboxMonitor {
   }
 }
 
-function kindOf({ to }: Pick<StoredOutboxItem, 'to'>): (typeof KINDS)[number] {
+function kindOf({ to }: { readonly to?: object }): (typeof KINDS)[number] {
   return to === undefined ? 'effect' : 'message';
 }
 
 export function printFailure(
   { machine, userKey }: InstanceAddress,
-  { name, to, error }: StoredOutboxItem,
+  { name, to, error }: OutboxItem,
   stack?: string,
 ): void {
   // The first argument is a format, so the key must not be in it.

@@ -73,6 +73,13 @@ test.for([
   expect(nodes.find(isReady)?.node.mayUse(CLUSTER_LEVEL)).toBe(true);
 });
 
+test('a founder without other seeds has its level when it is ready', async () => {
+  const { world, nodes } = seedsOf('a', {});
+  await nodes[0]!.start();
+  await world.until(() => nodes.some(isReady));
+  expect(nodes[0]!.node.mayUse(CLUSTER_LEVEL)).toBe(true);
+});
+
 test('a founder waits for a seed that runs, and is slow to join', async () => {
   const { world, nodes } = seedsOf('abc');
   const [a, b, c] = nodes;

@@ -19,6 +19,8 @@ export interface MetadataLeadershipOptions {
   readonly applied: () => MetadataState;
   /** The founding command, if this node is the founder. It is proposed until the state has it. */
   readonly founding: (MetadataEntry & { readonly kind: 'found' }) | undefined;
+  /** If the founder expects no other server: the level with which its cluster begins to serve. */
+  readonly loneFounderLevel?: number | undefined;
   readonly stopping: AbortSignal;
   /** Wakes the reconcile loop. */
   readonly wake: () => void;
@@ -98,8 +100,11 @@ export class MetadataLeadership {
   #onFounded(term: number): void {
     const state = this.#options.applied();
     if (term !== this.#term || state.clusterId === undefined) return;
-    if (!isBelowServingLevel(state)) this.#setActing(true);
-    else this.#propose({ kind: 'level', level: SERVING_LEVEL, nodes: state.topology.nodes.size }, this.#founded);
+    if (!isBelowServingLevel(state)) return this.#setActing(true);
+    const [{ founding, loneFounderLevel = SERVING_LEVEL }, nodes] = [this.#options, state.topology.nodes.size];
+    // Otherwise its first calls would go without the guards of the newest level.
+    const level = founding !== undefined && nodes === 1 ? loneFounderLevel : SERVING_LEVEL;
+    this.#propose({ kind: 'level', level, nodes }, this.#founded);
   }
 
   #onFailed(term: number, { code }: FlotillaError): void {

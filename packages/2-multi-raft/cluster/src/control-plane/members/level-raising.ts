@@ -69,7 +69,12 @@ function understoodLevel({ config, metadata, peers }: LevelContext): number {
 
 /** Members are counted and not matched, since a seed may be another name for a member's address. */
 function hasAllFounders({ config, metadata }: LevelContext): boolean {
-  return metadata.state.topology.nodes.size >= (config.founders ?? serversAmongSeeds(config));
+  return metadata.state.topology.nodes.size >= foundersOf(config);
+}
+
+/** The servers that a new cluster expects. */
+export function foundersOf(config: ControlContext['config']): number {
+  return config.founders ?? serversAmongSeeds(config);
 }
 
 /** Several seeds may be addresses of this node. They count as one. */

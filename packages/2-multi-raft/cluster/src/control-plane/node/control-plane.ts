@@ -19,7 +19,7 @@ import { SlowServers } from '../rebalancer/slow-servers.js';
 import { endCordons, reportCordons } from '../members/cordons.js';
 import { DeadServers } from '../members/dead-servers.js';
 import { FullMembers } from '../members/full-members.js';
-import { raiseClusterLevel } from '../members/level-raising.js';
+import { foundersOf, raiseClusterLevel } from '../members/level-raising.js';
 import { MemberDecisions } from '../members/member-decisions.js';
 import { reportPauses } from '../placement/move-pause.js';
 import { registerNode, type Registration } from '../members/registration.js';
@@ -90,6 +90,7 @@ export class ControlPlane implements GroupObserver {
       nodeId,
       applied: () => (groups.stateMachine(METADATA_GROUP) as MetadataStateMachine).state,
       founding: foundingEntry(view.state),
+      loneFounderLevel: foundersOf(config) <= 1 ? config.maxClusterLevel : undefined,
       wake: () => loop.wake(),
     });
     const metadata = new MetadataGroup({ ...options, leadership, leaders });

@@ -8,7 +8,13 @@ import type { KvStore } from '@flotilla/kv';
 import { BackupWriter } from '@flotilla/kv/internal/backup';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import { restoreBackup, type RestoreBackupOptions, type Restored } from '@flotilla/node/internal/server';
-import { DIRECTORY_KEYSPACE, keyspacePrefix, namedKeyspace, writeStoredPair } from '@flotilla/protocol/internal';
+import {
+  DIRECTORY_KEYSPACE,
+  keyspacePrefix,
+  namedKeyspace,
+  writeStoredPair,
+  restoreMarkOf,
+} from '@flotilla/protocol/internal';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -225,7 +231,10 @@ test('dropping effects spares messages, receipts and keys that only look like ef
   const keys = Object.fromEntries([...effects, ...others].sort().map((key) => [key, undefined]));
   const { waiting, servers } = await restore(backupOf(keys), { dropEffects: true });
   expect(waiting).toEqual({ waitingEffects: 2, waitingMessages: 1 });
-  expect(Array.from((await recovered(servers[0]!.dataFolder)).ascending(''), ([key]) => key)).toEqual(others);
+  const restored = Array.from((await recovered(servers[0]!.dataFolder)).ascending(''), ([key]) => key);
+  // Timers and messages can order new effects, so those are paused in every vShard.
+  const marks = Array.from({ length: 1_024 }, (_, vshard) => `\0${restoreMarkOf(vshard)}`);
+  expect(restored).toEqual([...others, ...marks].sort());
 });
 
 /** What each release wrote, with gzip, for `greeting` and, since 0.3, a key in a named keyspace. 0.1 has no backups. */

@@ -18,7 +18,7 @@ import {
   RECEIPT_PREFIX,
   savePrefix,
 } from '@flotilla/machine-format/internal';
-import { holdsPrefix } from '@flotilla/protocol/internal';
+import { holdsPrefix, importMarkOf } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { partlyRestored } from './partly-restored.js';
 import type { SavedInstance } from './saved-instance.js';
@@ -31,6 +31,8 @@ const PART_BYTES = 262_144;
 const UNSTAGED_PARTS_MAX = 2;
 /** With so many operations in each nested transaction, a batch and the deletes between its keys fit the limits. */
 const NESTED_OPERATIONS = 100;
+
+const ignore = (): void => undefined;
 
 /** A key of the instance. Without a value, it is deleted. */
 interface Write {
@@ -66,6 +68,12 @@ export async function restoreInstance(target: Target, saved: SavedInstance): Pro
     await using lease = await client.lease({ key: headKey, ttlMs: HOLD_TTL_MS, signal });
     const holdKey = holdsPrefix(headKey) + lease.id;
     await client.put(holdKey, '', { lease: lease.id, signal });
+    // Its puts mark the instance as imported. But it is no copy, and the timers that may have run are set aside.
+    const mark = importMarkOf(headKey);
+    const wasImported = (await client.get(mark, { signal })) !== undefined;
+    await using cleanUp = new AsyncDisposableStack();
+    // If the delete fails, the status says that effects are paused.
+    if (!wasImported) cleanUp.defer(() => client.delete(mark).then(ignore, ignore));
     report = await restoreHeld(target, saved, holdKey);
   }
   await whenIndexed({ store: client, runtime: systemRuntime }, signal);

@@ -1,8 +1,7 @@
 // A restore loses the writes since its backup. So commands take a point first, to which the operator can return.
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
 import { aborted, isFlotillaError, reasonOf } from '@flotilla/errors/internal';
-import { reportsOf } from '@flotilla/node/internal/health';
-import { takeUndoPoint } from '@flotilla/node/internal/server';
+import { hasAutomaticBackups, takeUndoPoint } from '@flotilla/node/internal/server';
 import type { ConnectionOptions } from '../cli/command-options.js';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { confirmed, errorLine, warn } from '../output/print.js';
@@ -40,9 +39,7 @@ export async function prepareUndo(
   options: UndoOptions,
   signal: AbortSignal,
 ): Promise<Undo | undefined> {
-  if (!options.point) return { point: undefined };
-  if (reportsOf(await client.admin.statuses()).every((report) => report['backups'] === undefined))
-    return { point: undefined };
+  if (!options.point || !(await hasAutomaticBackups(client))) return { point: undefined };
   const notice = setTimeout(() => {
     if (options.json !== true) errorLine('flotilla: waiting for a point to return to; --no-point goes on without one');
   }, SHORT_WAIT_MS);

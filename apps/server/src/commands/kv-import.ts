@@ -32,7 +32,8 @@ export function kvImportCommand(): Command {
       `
 A line reads: {"key":"a","value":"text or any JSON","expiresAt":"2030-01-31T12:00:00Z"}
 Bytes go into keyBase64 and valueBase64. Existing keys are replaced.
-Keys that have expired or have a lease are skipped.`,
+Keys that have expired or have a lease are skipped.
+The effects of imported instances wait for flotilla machine resume-effects.`,
     )
     .action(async (path: string | undefined, options: KeyspaceOptions) => {
       const source = await sourceOf(path ?? '-');

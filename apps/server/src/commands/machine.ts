@@ -12,13 +12,21 @@ import { machineRestoreCommand } from './machine-restore.js';
 import { callText, itemText, MACHINE_HELP, WHOLE } from './machine-text.js';
 import { workCommands } from './machine-work.js';
 import { migrateAll } from './migrate-all.js';
+import { resumeEffectsCommand } from './resume-effects.js';
 
 /** `flotilla machine`: the instances of typed machines. It needs none of their code. */
 export function machineCommand(): Command {
   return commandGroup(
     'machine',
     'inspect, search, migrate and restore typed machines, and retry or drop their timers, effects and messages',
-    [...listingCommands(), showCommand(), migrateCommand(), machineRestoreCommand(), ...workCommands()],
+    [
+      ...listingCommands(),
+      showCommand(),
+      migrateCommand(),
+      machineRestoreCommand(),
+      ...workCommands(),
+      resumeEffectsCommand(),
+    ],
   );
 }
 

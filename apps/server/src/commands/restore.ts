@@ -47,7 +47,7 @@ export function restoreCommand(): Command {
     .option('--node-id <id>', 'id of the server (default: 1)', wholeNumber(1))
     .option('--node-name <name>', 'name of the server, for people')
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
-    .option('--replaces-cluster', 'the old cluster is gone for good: its running clients go on with this one')
+    .option('--replaces-cluster', 'the old cluster is gone for good: its clients and effects go on with this one')
     .option('--drop-effects', 'leave out the effects that wait in the backup, as for a copy for staging')
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
@@ -61,14 +61,12 @@ export function restoreCommand(): Command {
     });
 }
 
-function effectsText(count: number, { dropEffects }: RestoreOptions): string {
-  if (count === 0) return 'Waiting effects: 0.';
-  if (dropEffects === true)
-    return `Waiting effects: ${count}, all dropped. Timers and messages can still start new ones.`;
-  return (
-    `Waiting effects: ${count}. They run once the cluster does, also if the original has run them. ` +
-    'For a copy that must not run them, restore with --drop-effects.'
-  );
+function effectsText({ waiting, pausesEffects }: Restored, { dropEffects }: RestoreOptions): string {
+  const count = waiting.waitingEffects;
+  const isDropped = count > 0 && dropEffects === true;
+  const counted = `Waiting effects: ${count}${isDropped ? ', all dropped' : ''}.`;
+  if (pausesEffects) return `${counted} No effect starts until you run: flotilla machine resume-effects`;
+  return count === 0 || isDropped ? counted : `${counted} They run again, also if the original has run them.`;
 }
 
 function report(restored: Restored, source: string | ChosenPoint, dataFolder: string, options: RestoreOptions): void {
@@ -99,6 +97,7 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
       ...(tenants && { tenants }),
       ...waiting,
       droppedEffects: options.dropEffects === true ? waiting.waitingEffects : 0,
+      pausesEffects: restored.pausesEffects,
       leftOut,
       isClockBehind,
       servers,
@@ -108,7 +107,7 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
   }
   for (const text of pointLines(source)) line(text);
   line(`${dataFolder}: ${contentText({ keys, bytes, ...(tenants && { tenants }) }, groups.length)}`);
-  line(effectsText(waiting.waitingEffects, options));
+  line(effectsText(restored, options));
   if (waiting.waitingMessages > 0)
     line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
   if (access !== undefined && !isEmptyAccess(access))

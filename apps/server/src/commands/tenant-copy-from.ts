@@ -91,6 +91,8 @@ function copyFrom(file: string, given: string | undefined, options: CopyFromOpti
         {
           ...how,
           onProgress,
+          // `mayReplace` takes it, since the operator may go on without one.
+          pointTaker: undefined,
           setsTimers: totals?.setsTimers === true,
           mayReplace(pending) {
             clearProgress();

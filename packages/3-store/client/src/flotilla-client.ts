@@ -1,5 +1,5 @@
 import { check, type FlotillaError } from '@flotilla/errors/internal';
-import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
+import { COPY_MARKS, DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { routedGroups } from '@flotilla/routing/internal';
 import type { ClientOptions } from './client-options.js';
 import { BasicClient } from './core/basic-client.js';
@@ -119,6 +119,14 @@ export class FlotillaClient extends ScopedClient {
       instancesFrom({ machine: name, client: () => client, gate, callerOf: (parts) => new ClientCaller(parts) });
     this.#machines.set(name, instances);
     return instances as Instances<M>;
+  }
+
+  /**
+   * Lets effects run after a restore of the cluster, or an import of instances. Until then they wait, since the
+   * original may have run them. Resolves to whether any were paused. Rejects as `delete` does, and can be repeated.
+   */
+  async resumeEffects(options?: CallOptions): Promise<boolean> {
+    return (await this.delete({ prefix: COPY_MARKS }, options)).deleted > 0;
   }
 
   /** Lists and drops named keyspaces. */

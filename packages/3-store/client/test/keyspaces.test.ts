@@ -44,6 +44,7 @@ describe('a named keyspace', () => {
         keyspace: 0,
         keyspaces: 0,
         releases: 0,
+        resumeEffects: 0,
         machine: 0,
         [Symbol.toStringTag]: 0,
       };

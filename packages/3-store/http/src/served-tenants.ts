@@ -29,6 +29,10 @@ export interface ServedTenants {
     signal: AbortSignal,
   ): Promise<{ readonly size: number; readonly body: EventStream } | undefined>;
   /** Resolves to a warning if it may lack timers. */
-  replace(key: string | undefined, file: AsyncIterable<Uint8Array>, baseline: number): Promise<string | undefined>;
+  replace(
+    key: string | undefined,
+    file: AsyncIterable<Uint8Array>,
+    options: { readonly baseline: number; readonly point: boolean },
+  ): Promise<string | undefined>;
   remove(key: string | undefined): Promise<boolean>;
 }

@@ -14,5 +14,6 @@ export {
   storedHeadOf,
 } from './store/index-entries.js';
 export { type ImportStamp, importStampOf } from './store/import-stamps.js';
+export { type CopyKind, copyKindOf, hasCopies, unmarkIfRemoved } from './store/copy-marks.js';
 export { heldSince, importedSince } from './store/replaced-heads.js';
 export { KvGroups } from './state-machine/kv-groups.js';

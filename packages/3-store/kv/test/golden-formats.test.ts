@@ -201,6 +201,14 @@ const GOLDEN = [
     '0c01014800020708020708',
   ),
   wholeCommand(
+    'put that marks a copy',
+    {
+      keyspace: 0,
+      operation: { ...protocol.putOperation(key, key), isOfMachine: true, keepsMarks: true, marksCopy: true },
+    },
+    '0c0100b000020708020708',
+  ),
+  wholeCommand(
     'keyspaceCreate',
     { keyspace: protocol.namedKeyspace(2, 1), operation: { kind: 'keyspaceCreate' } },
     '03118280c080808004',

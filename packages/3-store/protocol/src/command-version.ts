@@ -29,7 +29,7 @@ export function needsLeases(operation: Command['operation']): boolean {
 function versionOf(operation: Command['operation']): number {
   switch (operation.kind) {
     case 'put':
-      if (operation.needsKey === true) return LEVEL_12_COMMAND_VERSION;
+      if (operation.needsKey === true || operation.marksCopy === true) return LEVEL_12_COMMAND_VERSION;
       if (operation.keepsMarks === true) return LEVEL_9_COMMAND_VERSION;
       if (operation.isOfMachine === true) return LEVEL_8_COMMAND_VERSION;
       if (operation.ttlMs !== undefined || operation.keepTtl === true) return LEVEL_3_COMMAND_VERSION;

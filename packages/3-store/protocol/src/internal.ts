@@ -284,3 +284,5 @@ export type {
 export * from './rollout-record.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';
+export { COPY_MARKS, IMPORT_MARKS, importMarkOf, RESTORE_MARKS, restoreMarkOf } from './copy-marks.js';
+export { UNDO_POINTS_PREFIX } from './undo-notes.js';

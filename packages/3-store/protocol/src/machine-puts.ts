@@ -5,11 +5,13 @@ import { reservedKindOf } from './reserved-keys.js';
 /**
  * The command with its puts to the keys of machines marked, so that they keep searches whole; undefined if it has none.
  * The leader marks them, so entries without the mark replay as they did.
+ *
+ * @param marksCopies Whether the cluster level lets them pause the effects of their instances
  */
-export function keepingSearchesWhole(command: Command): Command | undefined {
+export function keepingSearchesWhole(command: Command, marksCopies: boolean): Command | undefined {
   const { keyspace, operation } = command;
   if (keyspace !== SHARDED_KEYSPACE || (operation.kind !== 'put' && operation.kind !== 'txn')) return undefined;
-  return putsToMachine(operation) ? { ...command, operation: marked(operation) } : undefined;
+  return putsToMachine(operation) ? { ...command, operation: marked(operation, marksCopies) } : undefined;
 }
 
 const UNDERSCORE = 0x5f;
@@ -24,10 +26,10 @@ function putsToMachine(operation: Operation): boolean {
   );
 }
 
-function marked(operation: Operation): Operation {
+function marked(operation: Operation, marksCopy: boolean): Operation {
   if (operation.kind === 'put' && putsToMachine(operation))
-    return { ...operation, isOfMachine: true, keepsMarks: true };
+    return { ...operation, isOfMachine: true, keepsMarks: true, ...(marksCopy && { marksCopy }) };
   if (operation.kind !== 'txn') return operation;
-  const all = (operations: readonly Operation[]): Operation[] => operations.map(marked);
+  const all = (operations: readonly Operation[]): Operation[] => operations.map((each) => marked(each, marksCopy));
   return { ...operation, success: all(operation.success), failure: all(operation.failure) };
 }

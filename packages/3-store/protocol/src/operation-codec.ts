@@ -140,7 +140,9 @@ function writePut(writer: ByteWriter, put: PutOperation): void {
   const flags = (put.prevKv ? Flag.PUT_PREV_KV : 0) | (put.ignoreValue ? Flag.PUT_IGNORE_VALUE : 0);
   const ofMachine =
     (put.isOfMachine === true ? Flag.PUT_OF_MACHINE : 0) | (put.keepsMarks === true ? Flag.PUT_KEEPS_MARKS : 0);
-  writeFlagsAndExpiry(writer, flags | ofMachine | (put.needsKey === true ? Flag.PUT_NEEDS_KEY : 0), put);
+  const ofLevel12 =
+    (put.needsKey === true ? Flag.PUT_NEEDS_KEY : 0) | (put.marksCopy === true ? Flag.PUT_MARKS_COPY : 0);
+  writeFlagsAndExpiry(writer, flags | ofMachine | ofLevel12, put);
   writer.varint(put.lease);
   writer.bytes(put.key);
   writer.bytes(put.value);
@@ -293,8 +295,8 @@ function readPut(reader: ByteReader, version: number): PutOperation {
   const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : Flag.HAS_TTL | Flag.KEEP_TTL;
   const machineFlag = version < LEVEL_8_COMMAND_VERSION ? 0 : Flag.PUT_OF_MACHINE;
   const marksFlag = version < LEVEL_9_COMMAND_VERSION ? 0 : Flag.PUT_KEEPS_MARKS;
-  const keyFlag = version < LEVEL_12_COMMAND_VERSION ? 0 : Flag.PUT_NEEDS_KEY;
-  const laterFlags = expiryFlags | machineFlag | marksFlag | keyFlag;
+  const level12Flags = version < LEVEL_12_COMMAND_VERSION ? 0 : Flag.PUT_NEEDS_KEY | Flag.PUT_MARKS_COPY;
+  const laterFlags = expiryFlags | machineFlag | marksFlag | level12Flags;
   const flags = readFlags(reader, Flag.PUT_PREV_KV | Flag.PUT_IGNORE_VALUE | laterFlags);
   const expiry = readExpiry(reader, flags);
   const named = reader.varint();
@@ -311,6 +313,7 @@ function readPut(reader: ByteReader, version: number): PutOperation {
     ...((flags & Flag.PUT_OF_MACHINE) !== 0 && { isOfMachine: true }),
     ...((flags & Flag.PUT_KEEPS_MARKS) !== 0 && { keepsMarks: true }),
     ...((flags & Flag.PUT_NEEDS_KEY) !== 0 && { needsKey: true }),
+    ...((flags & Flag.PUT_MARKS_COPY) !== 0 && { marksCopy: true }),
     ...expiry,
   };
 }

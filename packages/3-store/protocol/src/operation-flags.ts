@@ -5,6 +5,7 @@ export const PUT_IGNORE_VALUE = 2;
 export const PUT_OF_MACHINE = 16;
 export const PUT_KEEPS_MARKS = 32;
 export const PUT_NEEDS_KEY = 64;
+export const PUT_MARKS_COPY = 128;
 export const NUMBER_IS_BIGINT = 1;
 /** Flags of both puts and numbers. */
 export const HAS_TTL = 4;

@@ -91,6 +91,8 @@ export interface PutOperation extends Expiry {
   readonly isOfMachine?: boolean;
   /** Set with it: searches go on while the leader indexes the instance. */
   readonly keepsMarks?: boolean;
+  /** Set with them from cluster level 12: the effects of the instance wait, since it is a copy. */
+  readonly marksCopy?: boolean;
   /** Set by the leader, for `keepTtl` without `ttlMs`: the command fails if the key does not exist. */
   readonly needsKey?: boolean;
   /** Also returns the previous pair. */

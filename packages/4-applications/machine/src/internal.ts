@@ -15,7 +15,7 @@ export { runContext } from './instance/run-context.js';
 export { decodeValue, encodeForMember, isEqual } from '@flotilla/machine-format/internal';
 export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing.js';
 export { failureOf } from './instance/failure.js';
-export { type PendingWork, pendingWorkIn } from './replica/pending-work.js';
+export type { PendingWork } from './replica/pending-work.js';
 export { AddedFields } from './instance/added-fields.js';
 
 // For databases.

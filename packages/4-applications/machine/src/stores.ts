@@ -1,9 +1,11 @@
-import type { KvGroups } from '@flotilla/kv';
+import type { KvGroups, KvStore } from '@flotilla/kv';
 import { extensibleOf, groupsWithCalls } from '@flotilla/kv/internal/endpoint';
 import { CallDispatcher } from './call-dispatcher.js';
 import type { AnyMachine } from './machine-types.js';
 import { machinesByName, type MachinesByName } from './named-machines.js';
 import type { TimerOptions } from './replica/machine-handler.js';
+import { haveEffects } from './outbox/paused-work.js';
+import { type PendingWork, pendingWorkIn } from './replica/pending-work.js';
 
 interface MachineStores {
   readonly groups: KvGroups;
@@ -21,6 +23,8 @@ interface MachineStores {
   readonly firstTimerMs: () => number;
   /** Starts the timers that a step of the wall clock has made due, without waiting for the next periodic check. */
   readonly startDueTimers: () => void;
+  /** See `pendingWorkIn`. */
+  readonly pendingWork: (store: KvStore) => PendingWork[];
 }
 
 /** The stores of one node that runs machines, for `startKvNode`. */
@@ -32,6 +36,7 @@ export function storesOfMachines(machines: MachinesByName, options: TimerOptions
     finishUpgrade: () => calls.level3.finishUpgrade(),
     drain: async (signal) => calls.typed?.outbox.attempts.drain(signal),
     startDueTimers: () => calls.typed?.timers.check(),
+    pendingWork: (store) => pendingWorkIn(store, haveEffects(machines)),
     firstTimerMs: () => (calls.typed?.outbox.keeper.isIdle === false ? 0 : (calls.typed?.timers.firstMs ?? Infinity)),
   };
 }

@@ -37,4 +37,4 @@ export { BackupInput } from './restore/backup-input.js';
 export { choosePoint, type ChosenPoint, fileAt, lastCompleteText } from './restore/chosen-point.js';
 export { localQuota, restoreBackup, type RestoreBackupOptions, type Restored } from './restore/restore-backup.js';
 export { type WaitingCounts, WaitingWork } from './restore/waiting-work.js';
-export { takeUndoPoint } from './restore/undo-points.js';
+export { hasAutomaticBackups, takeUndoPoint } from './restore/undo-points.js';

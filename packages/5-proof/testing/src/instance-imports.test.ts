@@ -52,6 +52,17 @@ async function* slowly(lines: readonly string[], pause: () => Promise<unknown>):
   }
 }
 
+/** Resumes the effects after each line, so that only the import's hold delays the work. */
+function importSlowly(
+  db: FlotillaClient,
+  wait: (ms: number) => Promise<void>,
+  lines: readonly string[],
+  pause: () => Promise<unknown>,
+): Promise<unknown> {
+  const resumed = (): Promise<unknown> => wait(500).then(() => db.resumeEffects());
+  return db.importLines(slowly(lines, () => Promise.all([resumed(), pause()])));
+}
+
 test.each([
   ['{sender}/out', 'slice'],
   ['{sender}/out', 'toReversed'],
@@ -64,7 +75,7 @@ test.each([
     await wait(5_000);
     await db.delete(INSTANCES);
     let turn = 0;
-    await db.importLines(slowly(lines[order](), () => wait(70_000).then(() => lead(cluster.names[turn++ % 3]!))));
+    await importSlowly(db, wait, lines[order](), () => wait(70_000).then(() => lead(cluster.names[turn++ % 3]!)));
     await wait(1_000);
     expect(await cluster.of('receiver').lines()).toEqual(['first', 'old']);
     await wait(5_000);
@@ -99,7 +110,7 @@ test('new messages follow one that was imported from a cluster with higher revis
     const later = Array.from({ length: 40 }, (_, at) => `new ${at}`);
     const tellAll = (): Promise<unknown> =>
       Promise.all(later.map((line, at) => wait(1_000 + 5 * at).then(() => cluster.of('sender').tell(line))));
-    await db.importLines(slowly(lines.slice(-1), tellAll));
+    await importSlowly(db, wait, lines.slice(-1), tellAll);
     await wait(5_000);
     expect(await cluster.of('receiver').lines()).toEqual(['first', 'old', ...later]);
   }));
@@ -111,7 +122,7 @@ test('a due timer waits for its import, and those of other instances do not', ()
     const lines = await exported(db);
     await cluster.remove('sender');
     await cluster.of('other').tellIn(8_000, 'other');
-    await db.importLines(slowly(lines.toReversed(), () => wait(5_000)));
+    await importSlowly(db, wait, lines.toReversed(), () => wait(5_000));
     await wait(500);
     expect(await cluster.of('receiver').lines()).toEqual(['other', 'imported']);
   }));
@@ -194,13 +205,11 @@ test('a running effect frees its slot for a hold, and then goes on from the impo
     cluster.network.setLatency(20);
     await cluster.of('a').stream();
     const lines = await exported(db);
-    await db.importLines(
-      slowly([lines.join('')], async () => {
-        await Promise.all([cluster.of('other').stream(), wait(5_000)]);
-        expect(await cluster.of('other').lines()).toEqual(PIECES);
-        expect((await cluster.of('a').lines()).length).toBeLessThan(10);
-      }),
-    );
+    await importSlowly(db, wait, [lines.join('')], async () => {
+      await Promise.all([cluster.of('other').stream(), wait(5_000)]);
+      expect(await cluster.of('other').lines()).toEqual(PIECES);
+      expect((await cluster.of('a').lines()).length).toBeLessThan(10);
+    });
     await wait(5_000);
     expect(await cluster.of('a').lines()).toEqual(PIECES);
   }));
@@ -236,7 +245,8 @@ test('holds outlast an outage and a second import', () =>
       await db.importLines(
         slowly([lines], async () => {
           await cluster.client.importLines(lines);
-          await wait(19_000).then(() => cluster.stopNode('n1'));
+          await wait(1_000).then(() => db.resumeEffects());
+          await wait(18_000).then(() => cluster.stopNode('n1'));
           await wait(90_000).then(() => cluster.restart('n1'));
           await wait(150_000);
           expect(await cluster.of('receiver').lines()).toEqual([]);
@@ -258,6 +268,7 @@ test('a running effect starts again if its state is replaced without a hold', ()
     await cluster.of('a').stream();
     await wait(200);
     await db.importLines(lines);
+    await db.resumeEffects();
     await wait(5_000);
     expect(await cluster.of('a').lines()).toEqual(PIECES);
   }));

@@ -23,7 +23,7 @@ type MachineOptions = Parameters<typeof storesOfMachines>[1];
 type Serving = Pick<KvNode, 'node' | 'stop'> &
   Partial<Pick<KvNode, 'endpoint'>> & {
     readonly gateway?: Gateway;
-    readonly machines?: Pick<ReturnType<typeof storesOfMachines>, 'groups' | 'startDueTimers'>;
+    readonly machines?: Pick<ReturnType<typeof storesOfMachines>, 'groups' | 'startDueTimers' | 'pendingWork'>;
     readonly tenants?: TemporaryMember | undefined;
     readonly deploys?: ProgramDeploys;
     readonly drain?: (graceEnded: AbortSignal) => Promise<void>;

@@ -1,7 +1,7 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { badArgument, checkOptionNames, checkOptions, DURATION, timedOut } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
-import { type PendingWork, pendingWorkIn } from '@flotilla/machine/internal';
+import type { PendingWork } from '@flotilla/machine/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { LocalNode } from './local-node.js';
 
@@ -81,18 +81,20 @@ export class MachineTime {
 
   /** The work in the newest store of each group. All are read in one turn, so no message can slip between two. */
   #pending(): PendingWork[] {
-    const newest = new Map<number, KvStore>();
+    const newest = new Map<number, { readonly store: KvStore; readonly read: (store: KvStore) => PendingWork[] }>();
     for (const { serving } of this.#nodes()) {
-      const groups = serving?.machines?.groups;
-      for (const group of groups?.groups() ?? []) {
-        const store = groups?.machine(group)?.store;
-        if (store !== undefined && store.revision > (newest.get(group)?.revision ?? 0)) newest.set(group, store);
+      if (serving?.machines === undefined) continue;
+      const { groups, pendingWork: read } = serving.machines;
+      for (const group of groups.groups()) {
+        const store = groups.machine(group)?.store;
+        if (store !== undefined && store.revision > (newest.get(group)?.store.revision ?? 0))
+          newest.set(group, { store, read });
       }
     }
-    return [...newest.values()].flatMap((store) => {
+    return [...newest.values()].flatMap(({ store, read }) => {
       const { revision } = store;
       const known = this.#read.get(store);
-      const work = known?.revision === revision ? known.work : pendingWorkIn(store);
+      const work = known?.revision === revision ? known.work : read(store);
       this.#read.set(store, { revision, work });
       return work;
     });

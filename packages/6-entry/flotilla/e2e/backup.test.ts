@@ -44,7 +44,7 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
   }
   expect(await flotilla('backup inspect saved')).toMatch(/is exact.*waiting effects: 1, waiting messages: 0/s);
   const whole = await flotilla('restore saved --data-folder whole');
-  expect(whole).toContain('Waiting effects: 1. They run');
+  expect(whole).toContain('Waiting effects: 1. No effect starts');
   expect(JSON.parse(await flotilla('restore saved --data-folder staging --drop-effects --json'))).toMatchObject({
     exactness: 'exact',
     waitingEffects: 1,
@@ -61,6 +61,7 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
       }),
     };
     await using copy = await replicate({ machines, listen: `ws://127.0.0.1:${port}`, folder: at(name) });
+    expect(await (await copy.client()).resumeEffects()).toBe(true);
     await until(`the order is ${status}, and nothing waits`, async () => {
       const order = await copy.machine('order').show('{4711}');
       return order?.outbox.length === 0 && order.state.status === status;

@@ -23,8 +23,8 @@ const RULES = /* @__PURE__ */ (() =>
   ))();
 const KEYS_PER_PROGRESS = 1_000;
 
-/** It tells of an earlier import into this cluster, and no import stores it. */
-const IMPORTED_MARK = /^_machine\/[^}]*\}\/imported$/;
+/** It tells of an earlier import or restore into this cluster, and no import stores it. */
+const IMPORTED_MARK = /^_machine\/(?:[^}]*\}\/imported$|~~copy\/)/;
 
 type Lines = AsyncGenerator<string, void, undefined>;
 

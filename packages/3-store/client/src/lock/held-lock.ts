@@ -56,9 +56,8 @@ export class HeldLock implements Lock {
 
   release(): Promise<void> {
     const { lease } = this.#entry;
-    // Reads the clock, or a release after a long pause would hide the loss.
-    void lease.isLost;
-    return lease.release();
+    // A lost lease releases itself. `isLost` reads the clock, or a release after a long pause would hide the loss.
+    return lease.isLost ? Promise.resolve() : lease.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -16,7 +16,7 @@ import { reused } from '../idempotent-request.js';
 import { Refusal } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
 import type { ServedDatabases, ServedTenants } from '../served-tenants.js';
-import { described, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
+import { described, flag, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
 import { FileTag } from './file-tag.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
 
@@ -151,6 +151,7 @@ const replace = route({
     key: KEY,
     noKey: NO_KEY_FLAG,
     baseline: optional(integer(0), 'How many of the first migrations the file has, if no tool has noted that in it.'),
+    point: flag('With false, no point of the automatic backups is taken before a tenant is replaced.'),
   }),
   body: BYTES,
   takesFile: true,
@@ -161,13 +162,12 @@ const replace = route({
     warning: optional(v.string(), 'Set if the tenant may lack timers.'),
   }),
   async run(call) {
-    const [tenants, { key, baseline = 0 }] = [tenantsFor(call, 'write'), call.input];
+    const [tenants, { key, baseline = 0, point = true }] = [tenantsFor(call, 'write'), call.input];
     const tag = new FileTag();
-    const warning = await tenants.replace(
-      key,
-      tag.passing(call.request.chunks?.(tenants.fileBytesMax) ?? []),
+    const warning = await tenants.replace(key, tag.passing(call.request.chunks?.(tenants.fileBytesMax) ?? []), {
       baseline,
-    );
+      point,
+    });
     return jsonReply({ received: tag.text, warning });
   },
   // The digest of a request does not cover a file, which is read only after that is recorded.

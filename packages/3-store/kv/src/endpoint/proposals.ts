@@ -246,7 +246,7 @@ export class Proposals implements ProposalSink {
     checkProposable(command);
     // A replica of release 0.11 would stop at it.
     if (envelope.command[0] === LEVEL_12_COMMAND_VERSION)
-      throw invalidCommand('operation', 'only the leader marks a put that needs its key');
+      throw invalidCommand('operation', 'only the leader sets the flags of this put');
     this.#groups.files?.checkWrite(command, group);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
@@ -262,8 +262,9 @@ export class Proposals implements ProposalSink {
   /** The command with what the leader adds to it; the same object if it goes into the log as it is. */
   #forLog(group: number, sent: Command): Command {
     let command = sparingReservedKeys(sent) ?? sent;
-    command = keepingSearchesWhole(command) ?? command;
-    if (this.#node.mayUse(LEVEL_12_COMMAND_VERSION)) command = needingKeptKeys(command) ?? command;
+    const hasLevel12 = this.#node.mayUse(LEVEL_12_COMMAND_VERSION);
+    command = keepingSearchesWhole(command, hasLevel12) ?? command;
+    if (hasLevel12) command = needingKeptKeys(command) ?? command;
     command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))
       command = { ...command, time: this.#expiry.timeForLog(group, command) };

@@ -11,6 +11,7 @@ import { type Exceeded, fits, quotaExceeded } from './growth.js';
 import { HoldAllowance } from './hold-allowance.js';
 import { mayPutHold } from './hold-use.js';
 import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
+import { writesUndoNote } from './undo-notes.js';
 import { VisitorQuota } from './visitor-quota.js';
 
 /** `room`; `low`: little is left; `exceeded`: writes that add data are refused. */
@@ -193,6 +194,8 @@ export class StorageQuota {
   #exceededFor(group: number, command: Command): Exceeded | undefined {
     // The release that makes room must be able to pass its check, and a bad one to be withdrawn.
     if (writesDeployRecord(command)) return undefined;
+    // A restore may be what makes room.
+    if (writesUndoNote(command)) return undefined;
     return this.exceeded(group) ?? (command.owner === undefined ? undefined : this.visitors.exceeded);
   }
 

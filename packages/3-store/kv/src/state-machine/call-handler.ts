@@ -92,6 +92,13 @@ export interface MachinesReport {
     readonly parked?: number;
     readonly reason: string;
   }[];
+  /** Only if it has effects, and leads a group in which they are paused, since their instances are copies. */
+  readonly pausedEffects?: {
+    /** Whether the whole cluster is a copy. Otherwise only imported instances are. */
+    readonly isRestored: boolean;
+    /** The effects and messages that wait for that reason. */
+    readonly items: number;
+  };
   /** Only in a cluster with databases: the tenants of all of them. */
   readonly tenants?: TenantsReport;
   /** The same for each database, by name. */

@@ -40,6 +40,7 @@ import { noteImportedKey } from './import-stamps.js';
 import { deleteWithEntries, prepareForPut } from './index-entries.js';
 import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
+import { markAsImported, unmarkIfRemoved } from './copy-marks.js';
 import { createKeyspace, dropKeyspace, keyspaceRefusal } from './named-keyspaces.js';
 import { RangeScan, UNCOMMITTED } from './range-scan.js';
 import { answerBytesOf, keyValueOf, type Version } from './version.js';
@@ -188,6 +189,7 @@ class Execution {
     if (isStoredMachineKey(key)) noteImportedKey(this.#store, put.key);
     const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value, put.keepsMarks === true);
     const before = isStored ? this.#write(key, value, put.lease, put) : undefined;
+    if (isStored && put.marksCopy === true) markAsImported(this.#store, key);
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };
   }
 
@@ -228,10 +230,14 @@ class Execution {
     const prevKvs: KeyValue[] = [];
     const keys = this.#liveKeys(compositeRange(this.#keyspace, operation), operation.sparesReserved === true);
     this.#countWritten(keys.length);
+    const heads: string[] = [];
     for (const { valueSource, keyStart, keyLength } of keys) {
-      const before = deleteWithEntries(this.#store, toOneByteString(valueSource, keyStart, keyStart + keyLength));
+      const key = toOneByteString(valueSource, keyStart, keyStart + keyLength);
+      const before = deleteWithEntries(this.#store, key);
       if (operation.prevKv && before !== undefined) prevKvs.push(this.#keyValue(before));
+      if (key.endsWith('}') && isStoredMachineKey(key)) heads.push(key);
     }
+    for (const head of heads) unmarkIfRemoved(this.#store, head);
     return { kind: 'deleteRange', deleted: keys.length, prevKvs };
   }
 

@@ -82,6 +82,6 @@ function dropReceipts(store: KvStore, prefix: string, beforeRevision: number): v
 }
 
 /** @param folder It ends with `/`, and `0` is the next character */
-function hasKeyIn(store: KvStore, folder: string): boolean {
+export function hasKeyIn(store: KvStore, folder: string): boolean {
   return store.hasKeyWithin(folder, `${folder.slice(0, -1)}0`);
 }

@@ -18,6 +18,11 @@ export interface CopyFromOptions extends Omit<CopyToOptions, 'consistency'>, Poi
   readonly baseline?: number;
   /** For a backup: the tenant to take from it (default: the one with the same key). */
   readonly sourceKey?: InstanceKey;
+  /**
+   * Whether a point of the automatic backups is taken before a tenant is replaced (default true). If that fails, the
+   * call rejects and replaces nothing.
+   */
+  readonly point?: boolean | undefined;
   /** Called while a point of automatic backups is read. */
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
   /**
@@ -64,7 +69,7 @@ export interface TenantCopies {
   /**
    * Creates a tenant, or replaces it in one step, from a SQLite file, a backup file, or the folder or bucket of
    * automatic backups. The migrations that it lacks run first. A backup also replaces its timers, and gives a report.
-   * A SQLite file leaves them as they are.
+   * A SQLite file leaves them as they are. With automatic backups, a point is taken before a tenant is replaced.
    */
   copyFrom(path: string | URL, options?: CopyFromOptions): Promise<RestoreReport | undefined>;
   /**

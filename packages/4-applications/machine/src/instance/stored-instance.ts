@@ -1,6 +1,6 @@
 import { concat } from '@flotilla/bytes';
 import type { KvStore } from '@flotilla/kv';
-import { deleteWithEntries, replaceEntries } from '@flotilla/kv/internal';
+import { deleteWithEntries, replaceEntries, unmarkIfRemoved } from '@flotilla/kv/internal';
 import {
   decodeHead,
   encodeReply,
@@ -73,6 +73,7 @@ export function writeKeys(store: KvStore, key: string, entry: ChangeEntry): void
     if (suffix === ENTRIES_SUFFIX) replaceEntries(store, key, value);
     else store.put(keyWithSuffix(key, isQueued ? suffix + positionOf(store.revision, at) : suffix), value, 0);
   }
+  if (entry.removesInstance || entry.deletes.length > 0) unmarkIfRemoved(store, key);
 }
 
 /** Sorts by the order of the log. Revisions rise through removals, splits and restores, so it never repeats. */

@@ -1,5 +1,6 @@
 import { type ClusterNode, type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
+import { copyKindOf } from '@flotilla/kv/internal';
 import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { ANY_VERSION } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -172,7 +173,8 @@ export class EffectRunner {
 
   #mayStart(turn: Turn): boolean {
     const { attempts, leadership } = this.#parts;
-    if (isHeld(turn.store, turn.address.stored)) return false;
+    const { store, address } = turn;
+    if (isHeld(store, address.stored) || copyKindOf(store, address.stored) !== undefined) return false;
     // After a split, the turn of the old index lasts until the keeper's next check.
     return attempts.mayStart && !turn.signal.aborted && leadership.leads(turn.group) && !attempts.recordOf(turn);
   }

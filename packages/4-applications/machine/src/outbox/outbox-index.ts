@@ -8,6 +8,7 @@ import {
   OUTBOX_PREFIX,
   RECEIPT_PREFIX,
 } from '@flotilla/machine-format/internal';
+import { COPY_MARKS, keyspacePrefix } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { headOfHold } from '../instance/import-hold.js';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
@@ -16,9 +17,11 @@ import { KeptTimerIndex } from '../timers/kept-timer-index.js';
 import { FairQueue } from './fair-queue.js';
 import { ownerOfItem } from './mailbox-keys.js';
 import { EFFECT_PREFIX } from './outgoing.js';
+import { awaitsResumption } from './paused-work.js';
 
 /** The queues of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
 const RUNNING_MAX = 64;
+const STORED_MARKS = keyspacePrefix(0) + COPY_MARKS;
 
 /** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, or all receipts. */
 export interface WorkQueue {
@@ -43,13 +46,23 @@ type QueueName = Pick<WorkQueue, 'kind' | 'machine' | 'owner' | 'prefix'>;
  * of a name with a `concurrency` have a pool of their own.
  */
 export interface Pool extends Pick<WorkQueue, 'kind' | 'machine'> {
-  /** Each queue is ready, parked, or has been taken by the keeper. */
+  /** Each queue is ready, parked, paused, or has been taken by the keeper. */
   readonly ready: FairQueue<WorkQueue>;
   readonly parked: Set<WorkQueue>;
+  /** See `OutboxIndex.isPaused`. */
+  readonly paused: Set<WorkQueue>;
   /** The taken queues that still wait, because other effects use up their `concurrency`. */
   readonly awaitingSlot: Set<WorkQueue>;
   /** The keys of all its queues. */
   size: number;
+}
+
+interface IndexParts {
+  readonly runtime: Runtime;
+  /** Whether any machine or database of this member has an effect. */
+  readonly hasEffects: boolean;
+  /** Hears that an import holds an instance with effects or messages. */
+  readonly onHold: (owner: string) => void;
 }
 
 /** The mailboxes of one store. Each replica has it ready for when it leads. */
@@ -61,8 +74,7 @@ export class OutboxIndex implements StoreIndex {
   /** By machine, the keys of the work that has failed for good, and waits for an operator. */
   readonly failed: Map<string, Set<string>> = new Map();
   readonly keptTimers: KeptTimerIndex = new KeptTimerIndex();
-  readonly #runtime: Runtime;
-  readonly #onHold: (owner: string) => void;
+  readonly #parts: IndexParts;
   readonly #pools = new Map<string, Pool>();
   readonly #queues = new Map<string, WorkQueue>();
   /** The effects and messages of each instance that has any. */
@@ -72,10 +84,8 @@ export class OutboxIndex implements StoreIndex {
   /** Up to where the store's history has been read. */
   #position: number;
 
-  /** @param onHold Hears that an import holds an instance with effects or messages */
-  constructor(store: KvStore, group: number, runtime: Runtime, onHold: (owner: string) => void) {
-    this.#onHold = onHold;
-    this.#runtime = runtime;
+  constructor(store: KvStore, group: number, parts: IndexParts) {
+    this.#parts = parts;
     this.store = store;
     this.group = group;
     this.#position = store.history.end;
@@ -91,7 +101,7 @@ export class OutboxIndex implements StoreIndex {
 
   /** Whether all that it has waits for an operator. */
   get isIdle(): boolean {
-    return [...this.pools].every(({ size, parked }) => size === parked.size);
+    return [...this.pools].every((pool) => pool.size === pool.parked.size + pausedItemsOf(pool));
   }
 
   countOf(owner: string): number {
@@ -104,13 +114,27 @@ export class OutboxIndex implements StoreIndex {
 
   catchUp(): void {
     const { history } = this.store;
+    let hasLostMarks = false;
     for (; this.#position < history.end; this.#position++) {
       const { key, deleted } = history.at(this.#position);
       this.#note(key, !deleted);
+      hasLostMarks ||= deleted && key.startsWith(STORED_MARKS);
       const held = headOfHold(key);
       if (held === undefined) continue;
       if (deleted) this.#endHold(held);
-      else if (this.#counts.has(held)) this.#onHold(held);
+      else if (this.#counts.has(held)) this.#parts.onHold(held);
+    }
+    if (hasLostMarks) this.#resume();
+  }
+
+  /** Whether a queue waits until somebody resumes the effects of copies. */
+  isPaused(queue: WorkQueue): boolean {
+    return awaitsResumption(this.store, queue, this.#parts.hasEffects);
+  }
+
+  #resume(): void {
+    for (const { paused } of this.pools) {
+      for (const queue of paused) if (!this.isPaused(queue) && paused.delete(queue)) this.putBack(queue);
     }
   }
 
@@ -129,9 +153,10 @@ export class OutboxIndex implements StoreIndex {
     const name = queue.owner + queue.prefix;
     invariant(this.#queues.get(name) === queue, () => `the queue ${name} was put back after its end`);
     this.changed.delete(queue);
-    queue.readyAt = this.#runtime.now();
+    queue.readyAt = this.#parts.runtime.now();
     if (queue.keys.size === 0) this.#queues.delete(name);
-    else queue.pool[queue.isParked ? 'parked' : 'ready'].add(queue);
+    else if (queue.isParked) queue.pool.parked.add(queue);
+    else queue.pool[this.isPaused(queue) ? 'paused' : 'ready'].add(queue);
   }
 
   #note(key: string, exists: boolean): void {
@@ -148,7 +173,8 @@ export class OutboxIndex implements StoreIndex {
     if (known === undefined) return this.putBack(queue);
     if (existed !== exists && queue.keys.size > 0) return;
     // A queue that is being worked on stays until `putBack`, so that it never runs twice at a time.
-    if (queue.pool.ready.delete(queue) || queue.pool.parked.delete(queue)) this.putBack(queue);
+    const { ready, parked, paused } = queue.pool;
+    if (ready.delete(queue) || parked.delete(queue) || paused.delete(queue)) this.putBack(queue);
     else if (exists || queue.kind === 'effect') this.changed.add(queue);
   }
 
@@ -183,10 +209,15 @@ export class OutboxIndex implements StoreIndex {
     let pool = this.#pools.get(name);
     if (pool === undefined) {
       const ready = new FairQueue<WorkQueue>(limit ?? RUNNING_MAX, ({ owner }) => owner);
-      this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), awaitingSlot: new Set(), size: 0 }));
+      pool = { kind, machine, ready, parked: new Set(), paused: new Set(), awaitingSlot: new Set(), size: 0 };
+      this.#pools.set(name, pool);
     }
     return pool;
   }
+}
+
+export function pausedItemsOf({ paused }: Pool): number {
+  return [...paused].reduce((sum, { keys }) => sum + keys.size, 0);
 }
 
 function queueNameOf(key: string): QueueName | { readonly kind: 'failed'; readonly machine: string } | undefined {

@@ -68,7 +68,8 @@ interface KeeperParts {
   readonly walks: KeyWalks;
   readonly leadership: Leadership;
   readonly mayStartEffects: () => boolean;
-  /** See `OutboxIndex`. */
+  /** For these two, see `OutboxIndex`. */
+  readonly hasEffects: boolean;
   readonly onHold: (owner: string) => void;
   readonly work: Readonly<Record<WorkQueue['kind'], (turn: Turn) => Promise<Pause | undefined>>>;
 }
@@ -91,7 +92,7 @@ export class OutboxKeeper {
     this.#parts = parts;
     this.#indexes = new StoreIndexes(
       parts,
-      (store, group) => new OutboxIndex(store, group, parts.runtime, parts.onHold),
+      (store, group) => new OutboxIndex(store, group, parts),
       (index) => this.#wake(index),
     );
   }
@@ -101,13 +102,21 @@ export class OutboxKeeper {
     return [...this.#indexes].every(([, index]) => index.isIdle);
   }
 
+  get hasEffects(): boolean {
+    return this.#parts.hasEffects;
+  }
+
   get troubles(): ReadonlyMap<WorkQueue, Trouble> {
     return this.#troubles;
   }
 
-  /** The pools of the groups that this node leads. */
+  /** Those of the groups that this node leads. */
+  ledIndexes(): OutboxIndex[] {
+    return [...this.#indexes].flatMap(([group, index]) => (this.#parts.leadership.leads(group) ? [index] : []));
+  }
+
   ledPools(): Pool[] {
-    return [...this.#indexes].flatMap(([group, { pools }]) => (this.#parts.leadership.leads(group) ? [...pools] : []));
+    return this.ledIndexes().flatMap(({ pools }) => [...pools]);
   }
 
   /** The mailboxes that have failed work, in the groups that this node leads. */
@@ -204,7 +213,8 @@ export class OutboxKeeper {
       this.#taken.set(queue, taken);
       const { group, store } = index;
       const turn = { group, store, address: addressOfStored(queue.owner), queue, signal, troubled };
-      pause = isHeld(store, queue.owner) ? HELD : await work[queue.kind](turn);
+      // An import may have marked the instance since the queue became ready. It is then put back as paused.
+      if (!index.isPaused(queue)) pause = isHeld(store, queue.owner) ? HELD : await work[queue.kind](turn);
       if (pause === HELD) index.awaitImport(queue);
       // A split takes keys without telling the index, and until the next check their queues would spin.
       const [first] = queue.keys;

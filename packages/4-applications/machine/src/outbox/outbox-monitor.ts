@@ -1,10 +1,11 @@
 import type { MetricsRegistry } from '@flotilla/cluster';
 import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
+import { type CopyKind, hasCopies } from '@flotilla/kv/internal';
 import { intactOutboxItem, type OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import type { WorkQueue } from './outbox-index.js';
+import { pausedItemsOf, type WorkQueue } from './outbox-index.js';
 import type { OutboxKeeper } from './outbox-keeper.js';
 
 declare const console: { error(...parts: unknown[]): void };
@@ -69,6 +70,16 @@ export class OutboxMonitor {
       }),
     );
     return [...waiting, ...this.#failedWork()];
+  }
+
+  /** A program without effects has nothing to resume, unless some wait for code that has them. */
+  pauseReport(): Pick<MachinesReport, 'pausedEffects'> {
+    const keeper = this.#keeper;
+    const has = (kind: CopyKind): boolean => keeper.ledIndexes().some(({ store }) => hasCopies(store, kind));
+    const items = keeper.ledPools().reduce((sum, pool) => sum + pausedItemsOf(pool), 0);
+    const isRestored = has('restore');
+    const isPaused = items > 0 || (keeper.hasEffects && (isRestored || has('import')));
+    return isPaused ? { pausedEffects: { isRestored, items } } : {};
   }
 
   /** For each machine that has any. The reason names one item. */

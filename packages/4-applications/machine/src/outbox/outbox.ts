@@ -23,6 +23,7 @@ import { MailRouter } from './mail-requests.js';
 import { OutboxKeeper } from './outbox-keeper.js';
 import { OutboxMonitor, printFailure } from './outbox-monitor.js';
 import type { OwnInstanceParts } from './own-instance.js';
+import { haveEffects } from './paused-work.js';
 import { Recorder } from './recorder.js';
 
 export interface OutboxOptions {
@@ -90,6 +91,7 @@ export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
   const courier = new Courier({ ...parts, router, recorder });
   const keeper = new OutboxKeeper({
     ...parts,
+    hasEffects: haveEffects(machines),
     mayStartEffects: () => attempts.mayStart,
     onHold: (owner) => attempts.yieldToImport(owner),
     work: {

@@ -256,7 +256,13 @@ export class MachineHandler {
       instances: counts.reduce((sum, [name, count]) => sum + (name === machine ? count : 0), 0),
       waitingWork: pools.reduce((sum, pool) => sum + (pool.machine === machine ? pool.size : 0), 0),
     }));
-    return { ...this.#monitor.report(), outbox: this.outbox.monitor.report(), totals, indexes: this.#indexes.report() };
+    return {
+      ...this.#monitor.report(),
+      outbox: this.outbox.monitor.report(),
+      ...this.outbox.monitor.pauseReport(),
+      totals,
+      indexes: this.#indexes.report(),
+    };
   }
 
   #proposerFor(group: number): Proposer {

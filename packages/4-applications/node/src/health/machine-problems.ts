@@ -17,7 +17,7 @@ const WHY_PARKED = 'members kept dying during the attempts; see flotilla machine
 
 /**
  * For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, for indexes
- * that are being built, and for members that differ.
+ * that are being built, and for members that differ. One more if effects are paused.
  */
 export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const known = reports.map((report) => ({ node: report.id, ...(report['machines'] as MachinesReport | undefined) }));
@@ -31,6 +31,7 @@ export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf):
       ([machine, each]) => overdueProblem(machine, each),
     ),
     ...Array.from(Map.groupBy(outbox, ({ machine, state }) => `${state} ${machine}`).values(), outboxProblem),
+    ...pauseProblems(known.flatMap(({ node, pausedEffects }) => (pausedEffects ? [{ ...pausedEffects, node }] : []))),
     ...[...Map.groupBy(indexes, ({ machine, index }) => `${machine} ${index}`).values()].flatMap(indexProblems),
     ...Array.from(differences.values(), (each) => differenceProblem(each, nameOf)),
   ];
@@ -81,6 +82,17 @@ function outboxProblem(found: readonly OutboxFinding[]): Problem {
   const items = `${count} ${state} ${count === 1 ? one : many}`;
   const nodes = found.map(({ node }) => node);
   return problem(`outbox_${state}`, `the machine "${machine}" has ${items}: ${reason}`, { nodes });
+}
+
+function pauseProblems(found: readonly (NonNullable<MachinesReport['pausedEffects']> & { node: number })[]): Problem[] {
+  if (found.length === 0) return [];
+  const what = found.some(({ isRestored }) => isRestored)
+    ? 'all effects are paused, since the cluster was restored from a backup'
+    : 'the effects and messages of imported instances are paused';
+  const message =
+    `${what}; waiting: ${sum(found, ({ items }) => items)}. ` +
+    'If this copy is to act on the outside world, run flotilla machine resume-effects';
+  return [problem('effects_paused', message, { nodes: found.map(({ node }) => node) })];
 }
 
 function differenceProblem({ machine, variants }: MachinesReport['differences'][number], nameOf: NameOf): Problem {

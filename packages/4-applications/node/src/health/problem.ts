@@ -45,6 +45,7 @@ export const SEVERITIES = {
   outbox_stuck: 'warning',
   outbox_parked: 'warning',
   outbox_failed: 'warning',
+  effects_paused: 'warning',
   machines_differ: 'warning',
   index_building: 'warning',
   index_stuck: 'warning',

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { GROUP_OF_KEYS, originPair } from '@flotilla/backups/internal';
 import { restoreCluster, SERVERS_MAX } from '@flotilla/cluster/internal';
 import { aborted, invalidArgument } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
@@ -16,12 +17,12 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { restoredTenants } from '@flotilla/tenants/internal';
 import { markNewFolder } from '../server/folder-kind.js';
+import { restoreMarks, withAddedPairs } from './added-pairs.js';
 import { BackupInput } from './backup-input.js';
 import type { ChosenPoint } from './chosen-point.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
-import { withOrigin } from './with-origin.js';
 
 /** Options for `restoreBackup`. */
 export interface RestoreBackupOptions {
@@ -37,7 +38,7 @@ export interface RestoreBackupOptions {
   readonly replicationFactor?: number | undefined;
   /** Memory that the data of each server may take (default: by the memory of this computer; 0: no quota). */
   readonly quotaBytes?: number | undefined;
-  /** The original cluster is permanently lost, and its clients continue with the restored one. */
+  /** The original cluster is permanently lost, and its clients and effects continue with the restored one. */
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait. Neither they nor their `done` and `failed` commands will run. */
   readonly dropEffects?: boolean | undefined;
@@ -62,6 +63,8 @@ export interface Restored {
   readonly content: BackupContent;
   /** As in the backup, also if the effects were dropped. */
   readonly waiting: WaitingCounts;
+  /** Whether this restore keeps effects from starting until somebody resumes them. */
+  readonly pausesEffects: boolean;
   readonly servers: readonly RestoredServer[];
   /** The clock is before the backup's time or revisions, so revisions may be below those of an earlier restore. */
   readonly isClockBehind: boolean;
@@ -120,8 +123,12 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
-  const written =
-    typeof options.source === 'string' ? parts('writing') : withOrigin(parts('writing'), options.source.origin);
+  const origin = typeof options.source === 'string' ? [] : [originPair(options.source.origin)];
+  const pausesEffects = work.hasInstances && options.replacesCluster !== true;
+  const written = withAddedPairs(parts('writing'), (group) => [
+    ...(group === GROUP_OF_KEYS ? origin : []),
+    ...(pausesEffects ? restoreMarks(head.vshards, group) : []),
+  ]);
   const clusterId = await restoreCluster({
     ...(first as NonNullable<typeof first>),
     others,
@@ -142,7 +149,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
-  return { clusterId, content, waiting: work.counts, servers, isClockBehind };
+  return { clusterId, content, waiting: work.counts, pausesEffects, servers, isClockBehind };
 }
 
 async function* abortable(

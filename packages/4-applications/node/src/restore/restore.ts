@@ -36,7 +36,7 @@ export interface RestoreOptions extends PointChoice {
   readonly replicationFactor?: number | undefined;
   /** The memory that the data of each member may take (default: by the memory of this computer; 0: no quota). */
   readonly quotaBytes?: number | undefined;
-  /** The old cluster is gone for good, and its running clients go on with the restored one. */
+  /** The old cluster is gone for good. Its running clients go on with the restored one, and so do its effects. */
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait in the backup, as for a copy for staging. */
   readonly dropEffects?: boolean | undefined;
@@ -56,7 +56,7 @@ export interface RestoreResult {
   readonly exactness: Exactness;
   /** The keys of the tenants of which no member had a good copy. The tenant without a key is null. */
   readonly lackedTenants: readonly (string | null)[];
-  /** The effects that wait in the backup. They run once the cluster does, unless `dropEffects` was given. */
+  /** The effects that wait in the backup. They run after `resumeEffects`, unless `dropEffects` was given. */
   readonly waitingEffects: number;
   readonly waitingMessages: number;
   /** The clock of this computer is before the backup, so revisions may be below those of an earlier restore. */
@@ -88,7 +88,8 @@ const RULES: Rules = {
 
 /**
  * Makes the data folder of a new cluster from a backup, as `flotilla restore` does. A failure leaves nothing behind.
- * Start the first member with that folder, and the other members with empty folders and `existingCluster`.
+ * Start the first member with that folder, and the other members with empty folders and `existingCluster`. Without
+ * `replacesCluster`, no effect starts until a client calls `resumeEffects`.
  *
  * @throws {FlotillaError} InvalidArgument, InvalidConfig, StorageCorrupt, QuotaExceeded, Aborted, and the errors of a
  * disk or a bucket

@@ -4,16 +4,19 @@ import { readRecord, type TimeSpan } from '@flotilla/backups/internal';
 import { toHex } from '@flotilla/bytes/internal';
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { DIRECTORY_KEYSPACE, UNDO_POINTS_PREFIX } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 
-const PREFIX = 'restores/undo-points/';
 /** By then, an ordinary point has followed (ms). */
 const KEPT_MS = 32 * 86_400_000;
 
+export async function hasAutomaticBackups({ admin }: FlotillaClient): Promise<boolean> {
+  return (await admin.statuses()).some((answer) => answer.reachable && answer.report['backups'] !== undefined);
+}
+
 /** Rejects as `backupNow` does. */
 export async function takeUndoPoint(client: FlotillaClient, signal: AbortSignal): Promise<TakenPoint> {
-  const key = PREFIX + toHex(systemRuntime.randomBytes(8));
+  const key = UNDO_POINTS_PREFIX + toHex(systemRuntime.randomBytes(8));
   const note = (span: TimeSpan): Promise<unknown> =>
     client.put(key, JSON.stringify(span), { keyspace: DIRECTORY_KEYSPACE, ttlMs: KEPT_MS });
   const afterMs = (await readRecord(client, signal)).lastPoint?.timeMs ?? 0;
@@ -30,7 +33,7 @@ export async function takeUndoPoint(client: FlotillaClient, signal: AbortSignal)
 
 export async function undoPointSpans(client: FlotillaClient, signal: AbortSignal): Promise<TimeSpan[]> {
   const spans: TimeSpan[] = [];
-  for await (const pair of client.scan({ prefix: PREFIX }, { keyspace: DIRECTORY_KEYSPACE, signal }))
+  for await (const pair of client.scan({ prefix: UNDO_POINTS_PREFIX }, { keyspace: DIRECTORY_KEYSPACE, signal }))
     spans.push(pair.json<TimeSpan>());
   return spans;
 }

@@ -1,4 +1,4 @@
-// The effects and messages of instances and tenants that wait in a backup. A restored cluster runs them when it starts.
+// The effects and messages of instances and tenants that wait in a backup.
 import { sum } from '@flotilla/bytes/internal';
 import type { BackupParts } from '@flotilla/kv/internal/backup';
 import { RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
@@ -12,9 +12,11 @@ const MACHINE_KEYS = `\0${RESERVED_PREFIX.machine}`;
 class GroupWork {
   effects = 0;
   messages = 0;
+  hasInstances = false;
   readonly effectIds = new Set<string | undefined>();
 
   add({ key, value }: StoredPair): void {
+    this.hasInstances ||= isMachineKey(key);
     const suffix = suffixOf(key);
     if (suffix.startsWith(EFFECT_PREFIX)) {
       this.effects++;
@@ -39,6 +41,11 @@ export class WaitingWork {
       waitingEffects: sum(groups, ({ effects }) => effects),
       waitingMessages: sum(groups, ({ messages }) => messages),
     };
+  }
+
+  /** Whether the backup has any instance or tenant, or work that one has left. */
+  get hasInstances(): boolean {
+    return [...this.#groups.values()].some(({ hasInstances }) => hasInstances);
   }
 
   /** Passes the parts on. */
@@ -73,9 +80,13 @@ export interface WaitingCounts {
   readonly waitingMessages: number;
 }
 
+function isMachineKey(key: Uint8Array): boolean {
+  return toOneByteString(key, 0, Math.min(key.length, MACHINE_KEYS.length)) === MACHINE_KEYS;
+}
+
 /** The inverse of `keyWithSuffix`; empty for a key that no machine has. Braces in an instance's key are escaped. */
 function suffixOf(key: Uint8Array): string {
-  if (toOneByteString(key, 0, Math.min(key.length, MACHINE_KEYS.length)) !== MACHINE_KEYS) return '';
+  if (!isMachineKey(key)) return '';
   const text = toOneByteString(key);
   const isInMailbox = text[text.indexOf('{') - 1] === MAILBOX;
   return (isInMailbox ? MAILBOX : '') + text.slice(text.indexOf('}') + 1);

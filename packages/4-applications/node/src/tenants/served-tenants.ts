@@ -62,7 +62,7 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
         throw error;
       }
     },
-    async replace(given, file, baseline) {
+    async replace(given, file, { baseline, point }) {
       const [key, path] = [checkTenantKey(given, name), newPath()];
       try {
         await writeFile(path, file, { mode: 0o600 }).catch((error: unknown) => {
@@ -75,7 +75,14 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
             warnings.push(`migrations have run on its rows: ${pending.map(({ label }) => label).join(', ')}`);
           return true;
         };
-        const source = { from: path, baseline, scratch, historyInFile, mayReplace };
+        const source = {
+          from: path,
+          baseline,
+          pointTaker: point ? client : undefined,
+          scratch,
+          historyInFile,
+          mayReplace,
+        };
         const mayHaveTimers = release !== undefined && setsTimers(release);
         const { warning } = (await copyFileToTenant(parts, key, { ...source, setsTimers: mayHaveTimers }, {})) ?? {};
         return [...(warning === undefined ? [] : [warning]), ...warnings].join('. ') || undefined;

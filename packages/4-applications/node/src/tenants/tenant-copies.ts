@@ -1,5 +1,5 @@
 // Copies tenants to and from ordinary SQLite files, for a member and for the command.
-import type { InstanceOptions } from '@flotilla/client';
+import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import type { CallerParts } from '@flotilla/client/internal/machine';
 import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration, RestoreReport } from '@flotilla/machine';
@@ -20,6 +20,7 @@ import {
 } from '@flotilla/tenants/internal';
 import type { ChosenPoint } from '../restore/chosen-point.js';
 import { createDatabase, needsWal, onFile, withDatabase } from './database-files.js';
+import { takePointBeforeReplacing } from './point-before-replacing.js';
 import { type ExtractedFile, isBackup, TenantBackup } from './tenant-backup.js';
 
 /** Resolves to the size. Rejects as `createDatabase` does. */
@@ -57,6 +58,8 @@ export interface TenantSource {
   /** Called while a point is read. */
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
   readonly historyInFile: HistoryReader | undefined;
+  /** It takes a point of the automatic backups before a tenant is replaced. Undefined: no point is taken. */
+  readonly pointTaker: FlotillaClient | undefined;
   /** Called when the file is ready. It gets no migrations for a file that Flotilla has not written. */
   readonly mayReplace: (pending: readonly PendingMigration[]) => Promise<boolean>;
 }
@@ -74,9 +77,17 @@ export interface CopiedIn {
 export async function copyFileToTenant(
   parts: CallerParts,
   key: string,
-  source: TenantSource,
+  given: TenantSource,
   options: InstanceOptions,
 ): Promise<CopiedIn | undefined> {
+  const source: TenantSource = {
+    ...given,
+    async mayReplace(pending) {
+      if (!(await given.mayReplace(pending))) return false;
+      if (given.pointTaker !== undefined) await takePointBeforeReplacing(given.pointTaker, key, options);
+      return true;
+    },
+  };
   const { from, sourceKey, scratch, onProgress } = source;
   if (typeof from === 'string' && !(await onFile('read', from, () => isBackup(from))))
     return await copyPlainFile(parts, key, { ...source, from }, options);

@@ -6,6 +6,7 @@ import {
   checkOptionNames,
   checkOptions,
   DURATION,
+  FLAG,
   FUNCTION,
   invariant,
   oneOf,
@@ -33,7 +34,7 @@ import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 /** How long a call that needs this member's migrations waits for their check by default (ms). */
 const READY_MS = 60_000;
 const WAIT_RULES = { signal: SIGNAL, timeoutMs: DURATION };
-const COPY_FROM_RULES = { baseline: WHOLE, onProgress: FUNCTION, onMigrations: FUNCTION };
+const COPY_FROM_RULES = { baseline: WHOLE, point: FLAG, onProgress: FUNCTION, onMigrations: FUNCTION };
 
 /** What `member.machine(name)` gives for a database. */
 export function tenantsOnMember(
@@ -75,7 +76,7 @@ export function tenantsOnMember(
       gate.run(async () => {
         check('path', path, LOCATION);
         checkCopy(given, COPY_FROM_RULES, ['sourceKey', ...POINT_OPTION_NAMES]);
-        const { key: _key, baseline = 0, sourceKey, onProgress, onMigrations, ...rest } = given;
+        const { key: _key, baseline = 0, point = true, sourceKey, onProgress, onMigrations, ...rest } = given;
         const { at, cluster, credentials, encryptionKey, ...wait } = rest;
         const qualified = checkTenantKey(keyInOptions(given), name);
         if ('sourceKey' in given) chosenKey(sourceKey, 'sourceKey');
@@ -89,6 +90,7 @@ export function tenantsOnMember(
           onProgress,
           baseline,
           sourceKey,
+          pointTaker: point ? connected : undefined,
           scratch: files.scratch,
           setsTimers: setsTimers(database.runner.code.release),
           historyInFile: database.runner.code.historyInFile,

@@ -70,18 +70,3 @@ test('a listing keeps its expiries in a copy, and no command blanks a value or a
   expect(await type('flotilla kv export codes.jsonl --keyspace cdoes --overwrite')).toMatchObject({ code: 3 });
   expect(await type('cat codes.jsonl')).toMatchObject({ said: said('kept') });
 });
-
-test('an import that has to go on without holds succeeds with a warning', async () => {
-  await using full = await Fleet.start(join(folder.path, 'full'), {
-    count: 1,
-    groups: 1,
-    settings: { quotaBytes: 1_048_576 },
-  });
-  await using other = await connect(full.endpoints);
-  await other.client.put('_machine/{a}/part/1/0', new Uint8Array(1_048_576));
-  const lines = `echo '{"key":"_machine/{a}/part/1/0","value":""}'`;
-  expect(await type(`${lines} | flotilla kv import --json --endpoints ${full.endpoints.join()}`)).toMatchObject({
-    code: 0,
-    said: expect.stringMatching(/^(?=.*flotilla: warning:)(?=.*"imported":1,.*"withoutHolds":"quota")/s),
-  });
-});

@@ -237,6 +237,21 @@ test('dropping effects spares messages, receipts and keys that only look like ef
   expect(restored).toEqual([...others, ...marks].sort());
 });
 
+test('a backup that lacks a tenant is restored only on request', async () => {
+  const writer = new BackupWriter();
+  const head = { clusterId: CLUSTER, time: NOW, software: '0.12.0', replicationFactor: 3, groups: [1] };
+  const bytes = Buffer.concat([
+    writer.head({ ...head, vshards: uniformVshardMap(1), hasTenants: true }),
+    writer.group(1, 2),
+    writer.tenant({ kind: 'damaged', key: 'harbour' }),
+    writer.groupEnd(),
+    writer.end(),
+  ]);
+  await expect(restore(bytes)).rejects.toMatchObject({ code: 'InvalidArgument' });
+  const { content } = await restore(bytes, { startLostTenantsEmpty: true });
+  expect(content.summary.tenants?.damaged).toEqual(['harbour']);
+});
+
 /** What each release wrote, with gzip, for `greeting` and, since 0.3, a key in a named keyspace. 0.1 has no backups. */
 const EARLIER_BACKUPS = {
   '0.2.0':

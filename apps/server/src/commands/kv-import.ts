@@ -9,16 +9,11 @@ import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js
 import { interruption } from '../cli/connection.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
 import { keysText } from '../output/numbers.js';
-import { printResult, warn } from '../output/print.js';
+import { printResult } from '../output/print.js';
 import { progressCounter } from '../output/progress.js';
 import { withWriter } from './kv-lock.js';
 
 const STDIN_PATH = /^(-|\/dev\/stdin)$/;
-
-const WHY_WITHOUT_HOLDS: Readonly<Record<NonNullable<ImportCounts['withoutHolds']>, string>> = {
-  quota: 'the quota had no space for that',
-  token: 'the token does not allow that',
-};
 
 /** `flotilla kv import [FILE]`: writes the keys of an export, of hand-written lines, or of etcd. */
 export function kvImportCommand(): Command {
@@ -51,10 +46,6 @@ The effects of imported instances wait for flotilla machine resume-effects.`,
           // A pipe that is still open would keep the process alive.
           if (source instanceof Readable) source.destroy();
         });
-      if (counts.withoutHolds !== undefined) {
-        const reason = WHY_WITHOUT_HOLDS[counts.withoutHolds];
-        warn(`not all instances were held during the import, since ${reason}. Their messages may be lost or run twice`);
-      }
       printResult(options, counts, [summaryText(counts)]);
     });
 }

@@ -25,6 +25,7 @@ interface RestoreOptions extends PointOptions {
   readonly replicationFactor?: number;
   readonly replacesCluster?: boolean;
   readonly dropEffects?: boolean;
+  readonly startLostTenantsEmpty?: boolean;
 }
 
 /** `flotilla restore FILE`: the data folders of a new cluster, with the data of a backup. */
@@ -49,6 +50,7 @@ export function restoreCommand(): Command {
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
     .option('--replaces-cluster', 'the old cluster is gone for good: its clients and effects go on with this one')
     .option('--drop-effects', 'leave out the effects that wait in the backup, as for a copy for staging')
+    .option('--start-lost-tenants-empty', 'accept a backup that lacks damaged tenants')
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
       const dataFolder = resolve(options.dataFolder);

@@ -130,7 +130,6 @@ export class BatchWriter {
       this.#failure = { error, at: entries[failed] as InputPosition, first, last, isPartlyApplied };
       throw error;
     }
-    if (this.holds.gap) counts.withoutHolds = this.holds.gap;
     [this.#counts, this.#lastDone] = [counts, last];
     this.#onProgress?.(counts);
   }

@@ -1,4 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, reasonOf } from '@flotilla/errors/internal';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
 import {
   fromOneByteString,
@@ -13,7 +13,7 @@ import { delay, type Timer } from '@flotilla/runtime';
 import type { KeyCallOptions } from '../data/requests.js';
 import { BUSY_PAUSE_MS, RATE_WAIT_MS_MAX, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
-import type { ImportCounts, LinesContext } from './lines-api.js';
+import type { LinesContext } from './lines-api.js';
 
 /** The value of a hold is not empty if the lines follow a head that needs no parts. */
 type Hold = readonly [head: string, value: string];
@@ -29,8 +29,6 @@ const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|w
  * It renews its leases itself. The client would give them up in an outage.
  */
 export class ImportHolds {
-  /** Why an instance has gone without its hold, if one has. */
-  gap: ImportCounts['withoutHolds'];
   /** Whether any entry was that of an instance. */
   hasInstances = false;
   readonly #context: LinesContext;
@@ -89,8 +87,9 @@ export class ImportHolds {
           leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call),
         );
       } catch (error) {
-        this.gap = gapAfter(error);
+        if (!isRefusal(error)) throw error;
         if (!granted) this.#leases.delete(vshard);
+        throw holdRefused(error);
       }
     }
   }
@@ -152,11 +151,19 @@ function isBriefRefusal(error: unknown): boolean {
   return error.outcome === 'definite' && (error.details.retryAfterMs ?? 0) <= RATE_WAIT_MS_MAX;
 }
 
-/** The reason to go on without a hold: the lines themselves may still be allowed. Throws any other error. */
-function gapAfter(error: unknown): ImportCounts['withoutHolds'] {
-  if (isFlotillaError(error, 'QuotaExceeded')) return 'quota';
-  if (isFlotillaError(error, 'PermissionDenied') || isFlotillaError(error, 'LimitExceeded')) return 'token';
-  throw error;
+function isRefusal(error: unknown): error is FlotillaError {
+  return isFlotillaError(error) && ['QuotaExceeded', 'PermissionDenied', 'LimitExceeded'].includes(error.code);
+}
+
+/** The lines themselves may be allowed. But without its hold, an instance could lose messages and timers. */
+function holdRefused(cause: FlotillaError): FlotillaError {
+  const { code, details } = cause;
+  const advice =
+    code === 'QuotaExceeded'
+      ? 'Free space, or import fewer instances in a call'
+      : 'A token needs the prefix _machine/NAME/, and enough writeBytes';
+  const message = `an instance cannot be held during its import: ${reasonOf(cause)}. ${advice}`;
+  return new FlotillaError(code, { message, details, cause });
 }
 
 function hasParts(head: Uint8Array): boolean {

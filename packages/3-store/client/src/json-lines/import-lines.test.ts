@@ -67,30 +67,30 @@ test('a small instance with a late timer needs no hold, since the timer does not
   expect([...context.data.keys()]).toEqual(keys);
 });
 
-test.each([
-  ['QuotaExceeded', 'quota'],
-  ['PermissionDenied', 'token'],
-] as const)('an import goes on without a hold after %s, and says so', async (code, withoutHolds) => {
-  const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
-  const context = { ...fakeStore(), leaseCalls: leaseCallsWith({ txn }) };
-  expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1, withoutHolds });
-});
+test.each(['QuotaExceeded', 'PermissionDenied'] as const)(
+  'an import whose hold gets %s writes nothing',
+  async (code) => {
+    const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
+    const context = { ...fakeStore(), leaseCalls: leaseCallsWith({ txn }) };
+    await expect(importLines(context, line('_machine/{a}/part/1/0'), {})).rejects.toMatchObject({
+      code,
+      outcome: 'definite',
+    });
+    expect(context.data.size).toBe(0);
+  },
+);
 
-test('the holds of a group are renewed in one request, although all holds before them were refused', async () => {
+test('the holds of a group are renewed in one request', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
-  const refusal = new FlotillaError('QuotaExceeded', { message: 'refused', details: {} as never });
-  const txn = vi.fn().mockResolvedValue({}).mockRejectedValueOnce(refusal);
-  const leases = { keepAlive: vi.fn(), revoke: vi.fn(), txn };
+  const leases = { keepAlive: vi.fn(), revoke: vi.fn(), txn: vi.fn().mockResolvedValue({}) };
   async function* source(): AsyncGenerator<string> {
-    for (const keys of [['a'], ['b', 'c']]) {
-      yield keys.map((key) => line(`_machine/{${key}}/part/1/0`)).join('');
-      await delay(runtime, 30_000);
-    }
+    yield ['a', 'b'].map((key) => line(`_machine/{${key}}/part/1/0`)).join('');
+    await delay(runtime, 30_000);
   }
   const context = { ...fakeStore(), runtime, leaseCalls: leaseCallsWith(leases) };
   await world.settle(importLines(context, source(), {}));
-  expect(leases.keepAlive.mock.calls.map(([, ids]) => ids)).toEqual([[2, 3]]);
+  expect(leases.keepAlive.mock.calls.map(([, ids]) => ids)).toEqual([[1, 2]]);
 });
 
 test('the end of holds leaves most of the requests of the client free', async () => {

@@ -39,11 +39,6 @@ export interface ImportCounts {
   readonly expired: number;
   /** Keys with a lease, such as locks. They are skipped, or they would never end. */
   readonly leased: number;
-  /**
-   * Only if instances of machines were imported without the hold that they needed, so that their messages may be lost
-   * or run twice. The reason is the `quota`, or a `token` that does not allow the holds.
-   */
-  readonly withoutHolds?: 'quota' | 'token';
 }
 
 export type KeyStore = Pick<KeyValueClient, 'put' | 'delete' | 'scan'>;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { GROUP_OF_KEYS, originPair } from '@flotilla/backups/internal';
 import { restoreCluster, SERVERS_MAX } from '@flotilla/cluster/internal';
-import { aborted, invalidArgument } from '@flotilla/errors/internal';
+import { aborted, invalidArgument, shown } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
 import {
   type BackupContent,
@@ -19,7 +19,7 @@ import { restoredTenants } from '@flotilla/tenants/internal';
 import { markNewFolder } from '../server/folder-kind.js';
 import { restoreMarks, withAddedPairs } from './added-pairs.js';
 import { BackupInput } from './backup-input.js';
-import type { ChosenPoint } from './chosen-point.js';
+import { type ChosenPoint, lastCompleteText } from './chosen-point.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
@@ -42,6 +42,8 @@ export interface RestoreBackupOptions {
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait. Neither they nor their `done` and `failed` commands will run. */
   readonly dropEffects?: boolean | undefined;
+  /** Accepts a backup that lacks tenants. */
+  readonly startLostTenantsEmpty?: boolean | undefined;
   readonly runtime: Pick<Runtime, 'randomBytes' | 'wallClock'>;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
   /** Undoes the restore. */
@@ -97,6 +99,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const now = runtime.wallClock();
   const work = new WaitingWork();
   const whole = await inspectBackup(work.counted(read('reading', dataFolder)), now);
+  if (options.startLostTenantsEmpty !== true) checkHasAllTenants(whole, options.source);
   const dropsAny = options.dropEffects === true && work.counts.waitingEffects > 0;
   const parts = (stage: RestoreProgress['stage']): BackupParts =>
     dropsAny ? work.withoutEffects(read(stage)) : read(stage);
@@ -150,6 +153,17 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
   return { clusterId, content, waiting: work.counts, pausesEffects, servers, isClockBehind };
+}
+
+/** A lacking tenant would begin anew, and give out its first invoice number again. */
+function checkHasAllTenants({ summary }: BackupContent, source: string | ChosenPoint): void {
+  const lacked = summary.tenants?.damaged ?? [];
+  if (lacked.length === 0) return;
+  const earlier = typeof source === 'string' ? '' : ` ${lastCompleteText(source.facts)}.`;
+  const message =
+    `the backup lacks ${lacked.length} of the tenants, such as ${shown(lacked[0])}, since no member had a good copy.` +
+    `${earlier} To restore the others, add --start-lost-tenants-empty, or in a program startLostTenantsEmpty`;
+  throw invalidArgument('from', message);
 }
 
 async function* abortable(

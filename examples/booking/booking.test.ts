@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 const HERE = import.meta.dirname;
 const PERMISSIONS = [
   '--allow-net=127.0.0.1',
-  `--allow-read=.,${HERE}`,
+  `--allow-read=.,${HERE},${HERE}/../../node_modules/valibot`,
   '--allow-write=data',
   '--allow-sys=statfs,systemMemoryInfo',
 ];

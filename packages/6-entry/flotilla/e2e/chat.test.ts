@@ -34,7 +34,7 @@ async function chatMembers() {
   const start = async (place: number): Promise<void> => {
     const folder = join(path, `${place}`);
     mkdirSync(folder, { recursive: true });
-    const access = { net: ['127.0.0.1'], read: [folder, `${repository}dist`], write: [folder] };
+    const access = { net: ['127.0.0.1'], read: [folder, `${repository}dist`, import.meta.dirname], write: [folder] };
     const program = `${import.meta.dirname}/chat-program.mjs`;
     const { command, args } =
       place === ON_DENO ? commandLine('deno', serverPermissions(access), program) : commandLine('node', [], program);

@@ -5,7 +5,7 @@ import { freePort, Subprocess, temporaryFolder } from '@flotilla/fleet';
 import { expect, onTestFinished, test } from 'vitest';
 
 const PACKAGES = fileURLToPath(new URL('../../../../node_modules', import.meta.url));
-const DENO_FLAGS = ['--no-prompt', '--allow-net=127.0.0.1', '--allow-read=app,data', '--allow-write=data'];
+const DENO_FLAGS = ['--no-prompt', '--allow-net=127.0.0.1', '--allow-read=.', '--allow-write=data'];
 
 /** Deno drops the unused imports of `hotel.ts`, and prints its function in another way than Node. */
 const FILES = {
@@ -32,7 +32,7 @@ const FILES = {
     await member.stop();`,
 };
 
-/** Runs the application in a folder of its own. The result gives the ids of a run's two releases. */
+/** Runs the application in a folder of its own. The result gives the id of a run's release, as each database reports it. */
 async function startIn(folder: string, program: string, flags: string[]) {
   for (const name of ['app', 'data']) mkdirSync(join(folder, name), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
@@ -56,9 +56,11 @@ test('Node and Deno see one release in two folders, and node --watch another aft
   const [here, there] = [join(root.path, 'node'), join(root.path, 'deno')];
   const onNode = await startIn(here, process.execPath, ['--watch']);
   const onDeno = await startIn(there, join(PACKAGES, '.bin/deno'), ['run', ...DENO_FLAGS, '--allow-sys=statfs']);
-  const [threaded, plain] = await onNode(0);
-  expect(await onDeno(0)).toEqual([threaded, plain]);
+  const [id] = await onNode(0);
+  expect([await onNode(0), await onDeno(0)]).toEqual([
+    [id, id],
+    [id, id],
+  ]);
   appendFileSync(join(here, 'app/marks.ts'), '\n// Edited.');
-  const edited = await onNode(1);
-  expect([edited[0] === threaded, edited[1] === plain]).toEqual([false, true]);
+  expect(await onNode(1)).not.toContain(id);
 });

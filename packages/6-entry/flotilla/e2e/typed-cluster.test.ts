@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { answersOk, commandLine, freePorts, get, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from '../src/index.js';
-import { built, COMMAND } from './built-package.js';
+import { COMMAND } from './built-package.js';
 
 /** Adds each line of its input to the counter "a", prints the total, and stops at the end of the input. */
 const PROGRAM = `
   import { createInterface } from 'node:readline';
-  import { defineMachine, replicate } from '${built('index.js')}';
+  import { defineMachine, replicate } from 'flotilla';
   function add(state, n) {
     // Adding 40 outlasts the election timeout.
     for (const end = Date.now() + 30 * n; Date.now() < end; );

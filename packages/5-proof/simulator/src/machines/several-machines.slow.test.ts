@@ -8,7 +8,7 @@ const stock = defineMachine({
     reserve(state, count: number) {
       if (count > 3) throw Object.assign(new Error('sold out'), { code: 'SOLD_OUT' });
       state.taken += count;
-      this.send('order', this.sender?.key, 'reserved', count);
+      this.send('order', this.sender?.key ?? 'direct', 'reserved', count);
     },
   },
 });

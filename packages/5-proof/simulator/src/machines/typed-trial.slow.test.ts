@@ -118,7 +118,7 @@ test.each<[object, string]>([
   [{ calls: { sum: () => [] } }, 'at least one command'],
   [{ calls: () => [] }, 'calls must be an object'],
   [{ keys: [] }, 'keys must be an array with at least one key'],
-  [{ keys: [7] }, 'key must be a string'],
+  [{ keys: [7] }, 'keys must be a string'],
 ])('invalid options are refused: %o', async (options, message) => {
   await expect(simulateMachine({ machine: counter, calls: { add: () => [1] }, ...options })).rejects.toMatchObject({
     code: 'InvalidArgument',

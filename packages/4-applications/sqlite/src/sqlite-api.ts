@@ -19,7 +19,7 @@ export type {
 
 /** The tenants of a database in memory, for tests. */
 export interface SqliteInMemory<Commands extends SqlFunctions, Queries extends SqlFunctions> extends AsyncDisposable {
-  /** The commands and queries of a tenant, as a member has them. Of the options, only `idempotencyKey` has an effect. */
+  /** The commands and queries of a tenant, as a member has them. It ignores all options but `idempotencyKey`. */
   of(key?: InstanceKey, options?: CommandOptions): SqlCalls<Commands> & SqlCalls<Queries>;
   stop(): Promise<void>;
 }

@@ -51,6 +51,9 @@ async function open<Member extends { stop(): Promise<void> }>(
   onTestFinished(async () => {
     await Promise.all(members.map((member) => member.stop()));
   });
+  // The effects of a restored cluster wait for that.
+  if (typeof source === 'string')
+    await (await (members[0] as unknown as library.EmbeddedServer).client(PATIENT)).resumeEffects(PATIENT);
   return members[0]!;
 }
 

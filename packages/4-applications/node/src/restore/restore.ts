@@ -36,7 +36,7 @@ export interface RestoreOptions extends PointChoice {
   readonly replicationFactor?: number | undefined;
   /** The memory that the data of each member may take (default: by the memory of this computer; 0: no quota). */
   readonly quotaBytes?: number | undefined;
-  /** The old cluster is gone for good. Its running clients go on with the restored one, and so do its effects. */
+  /** The old cluster is gone for good. Its running clients and its effects go on with the restored one. */
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait in the backup, as for a copy for staging. */
   readonly dropEffects?: boolean | undefined;

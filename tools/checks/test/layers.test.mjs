@@ -125,7 +125,7 @@ test('installing the client brings no code of a server, and the protocol no tran
   expect(brought('@flotilla/protocol')).not.toContain('@flotilla/transport');
 });
 
-test('only the files that assemble machines, and two readers, import their migrations', () => {
+test('only the files that assemble machines, and three readers, import their migrations', () => {
   const isLegacy = (path) => path.startsWith('packages/4-applications/machine/src/migrations/');
   const found = importsOf('packages/4-applications/machine/src/').filter(
     ({ file, target }) => isLegacy(target) && !isLegacy(file),
@@ -133,6 +133,7 @@ test('only the files that assemble machines, and two readers, import their migra
   expect([...new Set(found.map(({ file }) => posix.basename(file)))].toSorted()).toEqual([
     'added-fields.ts',
     'call-dispatcher.ts',
+    'deploy-record.ts',
     'instances.ts',
     'internal.ts',
     'receipt-format.ts',

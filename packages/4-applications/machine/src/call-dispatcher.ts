@@ -16,7 +16,8 @@ import { addressOf } from './instance/instance-address.js';
 import { Level3Replay } from './migrations/level-3-replay.js';
 import { decodeAnyBatch } from './migrations/member-batch.js';
 import type { MachinesByName } from './named-machines.js';
-import { applyChange, MachineHandler, type MemberNode, TICK_MS, type TimerOptions } from './replica/machine-handler.js';
+import { applyChange, MachineHandler, TICK_MS, type TimerOptions } from './replica/machine-handler.js';
+import type { MemberNode } from './replica/member-node.js';
 
 /** Gives each call and query of a node to the handler for the kind of its machine: typed machine or database. */
 export class CallDispatcher implements CallHandler {

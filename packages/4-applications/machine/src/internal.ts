@@ -71,7 +71,8 @@ export {
   type MigrationIdentity,
   UNLESS_IT_DAMAGES,
 } from './deploys/migration-identity.js';
-export { deploysOf, type ProgramDeploys } from './deploys/program-deploys.js';
+export type { ProgramDeploys } from './deploys/program-deploys.js';
+export { deploysOf } from './stores.js';
 export {
   type CodeFiles,
   digestOf as releaseDigestOf,

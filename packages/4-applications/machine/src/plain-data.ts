@@ -1,4 +1,5 @@
-// Users may choose the keys of an object, such as the fields of a form. A deploy must not take those for new properties.
+// Users may choose the keys of an object, such as the fields of a form. A deploy must not take those for new
+// properties.
 import { badArgument, check, invalidArgument, LIST, record } from '@flotilla/errors/internal';
 
 /**

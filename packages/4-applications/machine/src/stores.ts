@@ -1,6 +1,7 @@
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { extensibleOf, groupsWithCalls } from '@flotilla/kv/internal/endpoint';
 import { CallDispatcher } from './call-dispatcher.js';
+import { ProgramDeploys, type ProgramOptions } from './deploys/program-deploys.js';
 import type { AnyMachine } from './machine-types.js';
 import { machinesByName, type MachinesByName } from './named-machines.js';
 import type { TimerOptions } from './replica/machine-handler.js';
@@ -51,4 +52,10 @@ export function dispatcherOf(groups: KvGroups): CallDispatcher {
 /** Like `storesOfMachines`, for one machine without a name. @throws {FlotillaError} InvalidArgument */
 export function groupsOfMachine(machine: AnyMachine): KvGroups {
   return storesOfMachines(machinesByName({ machine })).groups;
+}
+
+/** Lets the member with these stores take part in deploys. Only the first call gives the options. */
+export function deploysOf(groups: KvGroups, options: ProgramOptions = {}): ProgramDeploys {
+  const dispatcher = dispatcherOf(groups);
+  return (dispatcher.deploys ??= new ProgramDeploys(groups, dispatcher.machines, options));
 }

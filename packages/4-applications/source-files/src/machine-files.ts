@@ -24,7 +24,7 @@ type Functions = ReturnType<typeof functionTextsOf>;
 /**
  * Reads the code of a typed machine or a database.
  *
- * @param module The URL of a database's option `module`. The engine reads its files, which have all commands and queries
+ * @param module The URL of a database's option `module`. The engine reads its files, with all commands and queries
  */
 export function codeFilesOf(machine: AnyMachine, module?: string): CodeFiles {
   const functions = functionTextsOf(machine).filter(([name]) => module === undefined || / effects /.test(name));

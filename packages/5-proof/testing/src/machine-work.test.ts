@@ -173,6 +173,7 @@ test('an effect as release 0.5 stored it runs with its id, and a damaged one sto
       await cluster.client.put('_machine/~{a}/out/effect/00000000001-0000', fromHex(stored));
       for (const suffix of ['out/effect/x', 'out/to-x/1', 'got/x', 'failed/x'])
         await cluster.client.put(`_machine/~{a}/${suffix}`, 'junk');
+      await cluster.client.resumeEffects();
       await wait(3_000);
       await cluster.client.delete({ prefix: '_machine/~{a}' });
       await wait(500);

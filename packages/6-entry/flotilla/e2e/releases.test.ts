@@ -32,7 +32,7 @@ const FILES = {
     await member.stop();`,
 };
 
-/** Runs the application in a folder of its own. The result gives the id of a run's release, as each database reports it. */
+/** Runs the application in a folder of its own. The result gives the release ids of a run's two databases. */
 async function startIn(folder: string, program: string, flags: string[]) {
   for (const name of ['app', 'data']) mkdirSync(join(folder, name), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);

@@ -9,8 +9,8 @@ export interface RolloutState {
 }
 
 /**
- * Limits which instances and tenants meet a release of the program. A member whose release is held or withdrawn keeps voting, but
- * is unready. Each call can be repeated.
+ * Limits which instances and tenants meet a release of the program. A member whose release is held or withdrawn
+ * keeps voting, but is unready. Each call can be repeated.
  */
 export interface Releases {
   /**

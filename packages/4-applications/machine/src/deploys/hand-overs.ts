@@ -1,18 +1,26 @@
+import type { ClusterNode } from '@flotilla/cluster';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import type { DeployMember } from './deploy-member.js';
+import type { Runtime } from '@flotilla/runtime';
+import type { Rollout } from './rollout.js';
+
+interface HandOverParts {
+  readonly node: ClusterNode;
+  readonly runtime: Runtime;
+  readonly rollout: Rollout;
+}
 
 /** A member that has not taken a group in time counts as too slow for that group for this long (ms). */
 const TOO_SLOW_MS = 30_000;
 
 /** Hands groups to the members that have the code for a call. */
 export class HandOvers {
-  readonly #member: Pick<DeployMember, 'node' | 'runtime' | 'rollout'>;
+  readonly #member: HandOverParts;
   readonly #handingOver = new Set<number>();
   /** By group and member. */
   readonly #tooSlowUntil = new Map<string, number>();
 
-  constructor(member: Pick<DeployMember, 'node' | 'runtime' | 'rollout'>) {
+  constructor(member: HandOverParts) {
     this.#member = member;
   }
 

@@ -7,7 +7,6 @@ import type { CallingMember } from '../caller/member-caller.js';
 import { isDatabase } from '../databases/database.js';
 import type { AnyMachine } from '../machine-types.js';
 import type { MachinesByName } from '../named-machines.js';
-import { dispatcherOf } from '../stores.js';
 import type { ClientSource } from './deploy-member.js';
 import { MemberDeploys } from './member-deploys.js';
 import { type CodeFiles, codeInProcess, type ProgramPart, releasesOfProgram } from './program-release.js';
@@ -93,10 +92,4 @@ export class ProgramDeploys {
     );
     return { typedMachines: Object.fromEntries(reports) };
   }
-}
-
-/** Lets the member with these stores take part in deploys. Only the first call gives the options. */
-export function deploysOf(groups: KvGroups, options: ProgramOptions = {}): ProgramDeploys {
-  const dispatcher = dispatcherOf(groups);
-  return (dispatcher.deploys ??= new ProgramDeploys(groups, dispatcher.machines, options));
 }

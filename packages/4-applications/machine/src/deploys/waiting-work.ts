@@ -75,7 +75,7 @@ export class WaitingWork {
     if (deploy === ownDeploy || (deploy < ownDeploy && record.takenBack?.includes(deploy) !== true)) return false;
     const { name, digest } = this.#own;
     const hasSameFiles = record.digests?.some((each) => each[0] === digest && each[1] === deploy) === true;
-    // Under another name, a later release with the same files may still have learned something that Flotilla cannot see.
+    // Under another name, a later release with the same files may have a change that Flotilla cannot see.
     return !hasSameFiles || (name !== undefined && deploy > ownDeploy);
   }
 

@@ -192,7 +192,8 @@ export class Proposer {
   /**
    * The plan for the first timers or messages, and their number.
    *
-   * @throws {FlotillaError} NotReady if another member should run the first; InvalidArgument if it needs a newer release
+   * @throws {FlotillaError} NotReady if another member should run the first; InvalidArgument if it needs a newer
+   * release
    */
   *#planForAccepted(
     group: number,

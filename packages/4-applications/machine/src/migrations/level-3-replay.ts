@@ -7,13 +7,8 @@ import { delay } from '@flotilla/runtime';
 import { storedKeyOf } from '../instance/instance-address.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
 import { IN_ANY_CONTEXT } from '../replica/job-queues.js';
-import {
-  type FormerInstances,
-  type MachineHandler,
-  type MemberNode,
-  TICK_MS,
-  type TimerOptions,
-} from '../replica/machine-handler.js';
+import { type FormerInstances, type MachineHandler, TICK_MS, type TimerOptions } from '../replica/machine-handler.js';
+import type { MemberNode } from '../replica/member-node.js';
 import { decodeLegacyHead } from './formats.js';
 import { InstanceCalls } from './instance-calls.js';
 import { shapedCopyOf } from './machine-runner.js';

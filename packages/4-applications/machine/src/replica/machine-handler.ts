@@ -1,13 +1,10 @@
-import type { ClusterNode, Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors/internal';
-import type { KvGroups, KvStore } from '@flotilla/kv';
+import type { KvStore } from '@flotilla/kv';
 import type { CallRequest, MachinesReport, QueryRequest, RewriteBudget } from '@flotilla/kv/internal/endpoint';
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { TenantRoute } from '../databases/tenant-route.js';
+import { delay } from '@flotilla/runtime';
 import type { TenantWorkParts } from '../databases/tenant-work.js';
-import type { MemberDeploys } from '../deploys/member-deploys.js';
 import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
 import { IndexVersions } from '../indexes/index-versions.js';
@@ -29,7 +26,7 @@ import { applyEntry } from '../instance/stored-instance.js';
 import { randomFirstId } from '../leader/entry-proposals.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer, type ProposerParts } from '../leader/proposer.js';
-import type { MachinesByName } from '../named-machines.js';
+import type { MemberNode } from './member-node.js';
 import { type Outbox, outboxOf, type OutboxOptions } from '../outbox/outbox.js';
 import { FailedTimerLog } from '../timers/failed-timer-log.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
@@ -61,19 +58,6 @@ export interface TimerOptions extends OutboxOptions {
   readonly runsTimers?: boolean;
   /** Starts each piece of the user's code (default: it just calls). */
   readonly inOwnContext?: InOwnContext | undefined;
-}
-
-/** A node that belongs to a cluster, with its stores and machines. */
-export interface MemberNode {
-  readonly node: ClusterNode;
-  readonly peers: Peers;
-  readonly runtime: Runtime;
-  readonly groups: KvGroups;
-  readonly machines: MachinesByName;
-  /** Undefined while the member keeps no files. */
-  readonly tenants: () => TenantRoute | undefined;
-  /** Undefined if the member takes no part in deploys. */
-  readonly deploys: () => MemberDeploys | undefined;
 }
 
 /** What the readers of former formats do for the handler. */

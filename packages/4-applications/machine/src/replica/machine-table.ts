@@ -14,7 +14,7 @@ import { MachineCode, type NeededCommand } from '../instance/machine-code.js';
 import type { Leadership } from '../leader/leadership.js';
 import { KEEP_DEFAULT_MACHINE } from '../named-machines.js';
 import type { StoredInstance } from '../outbox/outbox-keeper.js';
-import type { MemberNode } from './machine-handler.js';
+import type { MemberNode } from './member-node.js';
 import type { MemberCode } from './member-code.js';
 
 /** Begins the keys of the default machine's instances in a `KvStore`. */
@@ -59,7 +59,7 @@ export class MachineTable {
     return this.#deploys()?.typed.get(machine);
   }
 
-  /** Why a timer or a message must wait for another release; undefined if it need not. @throws {FlotillaError} NotReady */
+  /** Why a timer or a message must wait for another release, if it must. @throws {FlotillaError} NotReady */
   obstacleToWork(machine: string, work: OrderedWork): string | undefined {
     const code = this.#codes.get(machine);
     if (work.deploy === undefined || code === undefined) return undefined;

@@ -40,7 +40,7 @@ export interface RestoreOptions extends PointChoice {
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait in the backup, as for a copy for staging. */
   readonly dropEffects?: boolean | undefined;
-  /** Accepts a backup that lacks damaged tenants. They are missing until you copy them in, or a command creates them. */
+  /** Accepts a backup that lacks damaged tenants. They are missing until you copy them in. */
   readonly startLostTenantsEmpty?: boolean | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
   /** An abort removes all that the restore has written. */

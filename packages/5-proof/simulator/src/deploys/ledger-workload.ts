@@ -139,7 +139,7 @@ export class LedgerWorkload implements Workload {
     return Map.groupBy(all.flat(), ([id]) => id);
   }
 
-  /** The operator finishes what the faults have left undone. The last release must then run all work that has waited. */
+  /** The operator finishes what the faults have left undone. The last release must then run all waiting work. */
   async check(): Promise<void> {
     this.#isPaused = false;
     this.rollout.finish();

@@ -147,7 +147,7 @@ export const OUTCOMES: readonly Outcome[] = [
   },
 ];
 
-/** Makes the row's call from the new member, from a client, and as a message. Timers from before the deploy make it too. */
+/** Makes the row's call from the new member, from a client, and as a message. Earlier timers make it too. */
 export function checkOutcome(row: Outcome, kind: Kind, members: number): Promise<void> {
   const { before, during, name = 'pay', onNewCode } = row;
   const later = machineOf(kind, row.later);

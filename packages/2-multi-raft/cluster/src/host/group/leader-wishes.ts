@@ -1,4 +1,4 @@
-import type { Group } from './group.js';
+import type { StateMachine } from '../state-machine.js';
 
 /** The nodes that should not lead a group, as the program on this node has last said. */
 export interface UnfitLeaders {
@@ -14,6 +14,8 @@ export interface LeaderWishes extends UnfitLeaders {
   readonly hasLongWork: boolean;
 }
 
-export function wishesOf(group: Pick<Group, 'machine' | 'unfit'> | undefined): LeaderWishes {
+export function wishesOf(
+  group: { readonly machine: StateMachine; readonly unfit: UnfitLeaders | undefined } | undefined,
+): LeaderWishes {
   return { unfitLeaders: [], ...group?.unfit, hasLongWork: group?.machine.runningAhead?.hasLongWork === true };
 }

@@ -60,7 +60,7 @@ await Promise.all([
     format: 'cjs',
     entry: { ...entries('.js'), ...ENGINE_LOADERS },
     // These libraries only exist as ES modules, which Jest cannot require.
-    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|jose|js-tokens|pretty-bytes|@noble|@exodus)\b/],
+    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|import-meta-resolve|jose|js-tokens|pretty-bytes|@noble|@exodus)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
     treeshake: true,
     inject: ['tools/build/sandbox-globals.mjs'],

@@ -33,6 +33,7 @@ test('a delete in steps spares reserved keys that fill whole steps', async () =>
   const keys = ['A', 'B', 'C', 'D', ...reserved, '{lock/a}x', '{lock/a}y', '{lock/a}z', '~'];
   for (const bytes of [400_000, 600_000]) {
     for (const key of keys) await cluster.settle(db.put(key, new Uint8Array(bytes)));
+    await cluster.settle(db.resumeEffects());
     expect((await cluster.settle(db.delete(ALL, { prevKv: true }))).deleted).toBe(8);
     expect(await cluster.settle(keysOf(db))).toEqual(reserved);
   }
@@ -66,6 +67,7 @@ test('JSON scans and exports leave out the reserved keys that they do not name',
       ]),
     );
   }
+  await cluster.settle(db.resumeEffects());
   const jsonKeys = async (store: Keyspace, prefix: string) =>
     (await cluster.settle(allOf(store.json().scan({ prefix })))).map(({ key }) => key);
   expect(await jsonKeys(db, '')).toEqual(['a']);

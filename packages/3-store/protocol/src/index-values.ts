@@ -89,7 +89,8 @@ function hex(bits: number): string {
 export function encodeBounds(bounds: IndexBounds): { readonly low: string; readonly high?: string } {
   const { equals, prefix, from, to } = bounds;
   // A value that is undefined by accident must not find the entries of all customers.
-  if ('equals' in bounds && equals === undefined) throw badArgument('equals', `${PART}, or an array of these`, equals);
+  if ('equals' in bounds && [equals].flat().includes(undefined))
+    throw badArgument('equals', `${PART}, or an array of these`, equals);
   const start = equals === undefined ? '' : encodeParts('equals', equals);
   if (prefix !== undefined) {
     if (typeof prefix !== 'string') throw badArgument('prefix', 'be text; give whole parts as equals', prefix);

@@ -3,7 +3,6 @@
 /** The part of V8's `CallSite` that is needed. */
 interface CallSite {
   getFileName(): string | null | undefined;
-  isAsync(): boolean;
 }
 
 interface StackApi {
@@ -16,6 +15,8 @@ interface StackApi {
 export const DEFINED_IN: unique symbol = Symbol.for('flotilla.definedIn');
 const FRAMES_MAX = 32;
 const IN_RUNTIME = /^(?:node|ext):/;
+/** These frames of Node and Deno stand between an async function and those that await it. */
+const RESUMING = /^(?:node:internal\/process\/task_queues|ext:core\/01_core\.js)$/;
 
 /**
  * The paths or URLs of the files whose code has led to this call of a function, the innermost first. A function that
@@ -31,8 +32,10 @@ export function filesCalling(entry: object): readonly string[] {
     api.stackTraceLimit = FRAMES_MAX;
     api.captureStackTrace?.(holder, entry);
     const sites: readonly CallSite[] = Array.isArray(holder.stack) ? holder.stack : [];
-    const end = sites.findIndex((site) => site.isAsync() || IN_RUNTIME.test(site.getFileName() ?? ''));
-    return [...new Set(sites.slice(0, end < 0 ? FRAMES_MAX : end).flatMap((site) => site.getFileName() ?? []))];
+    const files = sites.flatMap((site) => site.getFileName() ?? []).filter((file) => !RESUMING.test(file));
+    // Behind the loader of modules come the files that merely import this one.
+    const end = files.findIndex((file) => IN_RUNTIME.test(file));
+    return [...new Set(files.slice(0, end < 0 ? FRAMES_MAX : end))];
   } finally {
     Object.assign(api, { stackTraceLimit, prepareStackTrace });
   }

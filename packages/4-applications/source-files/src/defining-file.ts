@@ -1,12 +1,13 @@
 // No runtime tells afterwards which files it has loaded for a definition. So they are found by their text alone.
 import { readFileSync, realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { resolve } from 'import-meta-resolve';
 import { isProvided, packageNamed } from './installed-packages.js';
-import { fileAt, hexDigestOf, type ReadFile, RELATIVE, SCRIPT, withoutQuery } from './own-files.js';
+import { fileAt, hexDigestOf, type ReadFile, SCRIPT, withoutQuery } from './own-files.js';
 import { readablePathOf } from './readable-files.js';
 import { eachSourceToken } from './source-tokens.js';
-import { type Specifiers, specifiersIn } from './specifiers.js';
+import { RELATIVE, type Specifiers, specifiersIn } from './specifiers.js';
 
 /** Such a specifier has the version, or the lock file of Deno has it. */
 const REMOTE = /^(?:npm|jsr|https?|data):/;
@@ -18,6 +19,8 @@ export interface DefiningFile extends ReadFile {
   readonly unresolved: string | undefined;
   /** Whether its calls of `import()` or `require()` may load code that its text does not name. */
   readonly loadsMore: boolean;
+  /** See `Specifiers`. */
+  readonly hasComputedPath: boolean;
 }
 
 /** By the digest of their file. A process that starts several members tokenizes each file once. */
@@ -35,7 +38,8 @@ export function readDefiningFile(url: string): DefiningFile | undefined {
   const imports = specifiers.map((specifier) => ({ specifier, ...targetOf(specifier, url) }));
   const missing = imports.flatMap(({ specifier, isFound }) => (isFound ? [] : [specifier]));
   const unresolved = missing.find((specifier) => found.values.has(specifier));
-  return { path, digest, imports, unresolved, loadsMore: found.isComputed || missing.length > 0 };
+  const loadsMore = found.isComputed || missing.length > 0;
+  return { path, digest, imports, unresolved, loadsMore, hasComputedPath: found.hasComputedPath };
 }
 
 /** A published package counts by its version, so it needs no URL. */
@@ -45,11 +49,20 @@ function targetOf(specifier: string, parent: string): { readonly url: string | u
   if (isProvided(specifier) || REMOTE.test(specifier) || (!isRelative && isPublished()))
     return { url: undefined, isFound: true };
   try {
-    const file = fileAt(withoutQuery(isRelative ? new URL(specifier, parent).href : resolve(specifier, parent)));
+    const file = fileAt(withoutQuery(isRelative ? new URL(specifier, parent).href : resolved(specifier, parent)));
     return { url: file && realUrlOf(file), isFound: file !== undefined };
   } catch {
     // No package has that name or that path, or Deno may not read it.
     return { url: undefined, isFound: false };
+  }
+}
+
+/** `require` also looks in NODE_PATH, and asks the hooks that a program has for its aliases. */
+function resolved(specifier: string, parent: string): string {
+  try {
+    return resolve(specifier, parent);
+  } catch {
+    return pathToFileURL(createRequire(parent).resolve(specifier)).href;
   }
 }
 

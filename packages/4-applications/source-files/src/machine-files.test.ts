@@ -68,7 +68,9 @@ test.for<[string, string, boolean]>([
   ['an alias of a bundler', "import '@/lib/tax'; db.exec('INSERT INTO bills');", false],
   ['a computed import of the functions', 'const code = await import(path);', false],
   ['a joined path of the functions', "const code = require('./' + name);", false],
-  ['a computed import beside the functions', "await import(`./${locale}.js`); db.exec('INSERT INTO bills');", true],
+  ['a computed path of a helper', "await import(`./${rules}.js`); db.exec('INSERT INTO bills');", false],
+  ['a joined path of a helper', "require('../' + rules); db.exec('INSERT INTO bills');", false],
+  ['a package of its choice', "await import(driver); db.exec('INSERT INTO bills');", true],
   ['an optional package', "try { require('bufferutil'); } catch {} db.exec('INSERT INTO bills');", true],
 ])('with %s, the code is seen or not', ([, text, isSeen]) => {
   expect(read({ 'server.ts': text }).unseen === undefined).toBe(isSeen);
@@ -80,6 +82,17 @@ test.for([[[]], [['[eval]']], [['https://example.com/server.ts']]])(
     expect(codeFilesOf(databaseMachine(CODE, {}, files)).unseen).toBeDefined();
   },
 );
+
+test('a helper that a new require loads is part of the code', () => {
+  const { files } = read({ 'server.ts': "createRequire(import.meta.url)('./late.ts');" });
+  expect(files.map(({ path }) => path)).toContain('late.ts');
+});
+
+test('a definition knows the file that awaits its factory', async () => {
+  const source = 'export default async (define) => { await 0; return define({ initial: () => ({}), commands: {} }); }';
+  const factory = await import(`data:text/javascript,${source}`);
+  expect(definingFilesOf(await factory.default(defineMachine)).join()).toMatch(/machine-files\.test\.ts/);
+});
 
 test('a definition knows the file that has made it', () => {
   const [first] = definingFilesOf(defineMachine({ initial: () => ({}), commands: {} }));

@@ -64,6 +64,8 @@ function filesBehind(callers: readonly string[], functions: Functions, module: s
 function gapIn(files: readonly DefiningFile[], functions: Functions): string | undefined {
   const withAlias = files.find(({ unresolved }) => unresolved !== undefined);
   if (withAlias !== undefined) return `it finds no file for "${withAlias.unresolved}" in ${withAlias.path}`;
+  const withPath = files.find(({ hasComputedPath }) => hasComputedPath);
+  if (withPath !== undefined) return `${withPath.path} imports a computed path`;
   const loader = files.find(({ loadsMore }) => loadsMore);
   if (loader === undefined) return undefined;
   // Most bundles load an optional package somewhere. That matters only if the functions come from elsewhere.

@@ -9,7 +9,7 @@ import type { ReleaseFile } from '@flotilla/machine/internal';
 import { isProvided, packageAt, packageNamed } from './installed-packages.js';
 import { readablePathOf } from './readable-files.js';
 import { eachSourceToken } from './source-tokens.js';
-import { specifiersIn } from './specifiers.js';
+import { RELATIVE, specifiersIn } from './specifiers.js';
 
 /** An import, as the runtime has resolved it. */
 export interface ResolvedImport {
@@ -34,7 +34,6 @@ export interface ReadFile {
 
 /** In place of the version of a package. */
 const UNREAD = '?';
-export const RELATIVE: RegExp = /^\.\.?\//;
 /** These are packages wherever their files are. */
 const FROM_REGISTRY = /^(?:npm|jsr):/;
 export const SCRIPT: RegExp = /\.[cm]?[jt]sx?$/;

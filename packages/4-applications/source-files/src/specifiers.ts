@@ -1,6 +1,8 @@
 import { tokTypes } from 'acorn';
 import type { SourceToken } from './source-tokens.js';
 
+export const RELATIVE: RegExp = /^\.\.?\//;
+
 /** What a file imports. */
 export interface Specifiers {
   /** Those of the statements `import` and `export`. */
@@ -12,6 +14,8 @@ export interface Specifiers {
   readonly dynamic: Set<string>;
   /** Whether such a call computes its specifier. */
   isComputed: boolean;
+  /** Whether such a specifier begins as a relative path, and so names a file of the application. */
+  hasComputedPath: boolean;
 }
 
 export function specifiersIn(tokens: Iterable<SourceToken>): Specifiers {
@@ -21,19 +25,27 @@ export function specifiersIn(tokens: Iterable<SourceToken>): Specifiers {
     required: new Set(),
     dynamic: new Set(),
     isComputed: false,
+    hasComputedPath: false,
   };
   // A bundle has a million tokens, so only the texts since the last `import`, `export` or string are kept.
   let clause: string[] = [];
   let [before, beforeThat] = ['', ''];
-  let followsSpecifier = false;
+  /** The first token of the specifier in a call, if that was the last token. */
+  let start: string | undefined;
+  let makesRequire = false;
   for (const { type, text, value } of tokens) {
-    const isInCall = before === '(' && (beforeThat === 'require' || beforeThat === 'import');
-    found.isComputed ||= isInCall ? type !== tokTypes.string : followsSpecifier && text === '+';
-    followsSpecifier = isInCall;
+    makesRequire ||= text === 'createRequire';
+    const isMadeRequire =
+      makesRequire && beforeThat === ')' && type === tokTypes.string && RELATIVE.test(String(value));
+    const isInCall = before === '(' && (beforeThat === 'require' || beforeThat === 'import' || isMadeRequire);
+    const isJoined = start !== undefined && text === '+';
+    found.isComputed ||= isJoined || (isInCall && type !== tokTypes.string);
+    found.hasComputedPath ||= RELATIVE.test(isJoined ? String(start) : start === '`' ? String(value) : '');
+    start = isInCall ? String(value ?? text) : undefined;
     if (type === tokTypes.string) {
       if (before === 'from') found[namesOnlyTypes(clause.slice(0, -1)) ? 'types' : 'values'].add(String(value));
       else if (before === 'import') found.values.add(String(value));
-      else if (isInCall) found[beforeThat === 'require' ? 'required' : 'dynamic'].add(String(value));
+      else if (isInCall) found[beforeThat === 'import' ? 'dynamic' : 'required'].add(String(value));
       clause = [];
     }
     if (type === tokTypes._import || type === tokTypes._export) clause = [];

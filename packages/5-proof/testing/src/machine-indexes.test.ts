@@ -40,6 +40,10 @@ test('an index finds instances by a value, a prefix or a range, in either order,
         expect.objectContaining({ code: 'CursorInvalid' }),
       );
       // @ts-expect-error -- JavaScript callers can pass undefined.
+      expect(() => orders.find('byCustomer', { equals: [undefined] })).toThrow(
+        expect.objectContaining({ code: 'InvalidArgument' }),
+      );
+      // @ts-expect-error -- JavaScript callers can pass undefined.
       expect(() => orders.find('byCustomer', { equals: undefined })).toThrow(
         expect.objectContaining({ code: 'InvalidArgument' }),
       );

@@ -95,6 +95,17 @@ test('a renamed machine is refused, and keeps its instances under its old name',
     expect(await cluster.machine('invoice').of('a').next()).toBe(2);
   }));
 
+test('a call that arrives before the check of a renamed machine does not run', () =>
+  play({ machines: { invoice: counterWith('next') } }, async (cluster) => {
+    await cluster.machine('invoice').of('a').next();
+    await Promise.all(cluster.names.map((name) => cluster.crash(name)));
+    const renamed = cluster.client.machine<Counter>('invoices');
+    const calls = [...'abcdefgh'].map((key) => renamed.of(key, { timeoutMs: 5_000 }).next());
+    const starts = cluster.names.map((name) => cluster.restart(name, { machines: { invoices: counterWith('next') } }));
+    const ends = await Promise.allSettled([...calls, ...starts]);
+    expect(ends.filter(({ status }) => status === 'fulfilled')).toEqual([]);
+  }));
+
 test('a machine can be added, be retired, be renamed while it is empty, and take the place of a different one', () =>
   play({ nodes: 1, machines: { invoice: counterWith('next') } }, async (cluster) => {
     await cluster.restart('n1', { machines: { invoices: counterWith('next') } });

@@ -34,9 +34,26 @@ test.each<[string, object, (cart: z.output<typeof Cart>) => z.input<typeof Cart>
   expect(await updated(Cart, stored, change)).toEqual([wanted, undefined]);
 });
 
-test('an update fails if an item with such fields was either edited or replaced', async () => {
-  const stored = { items: [GIFT] };
-  expect(await updated(Cart, stored, () => ({ items: [{ id: 1, count: 2 }] }))).toEqual([stored, 'InvalidValue']);
+test.each<[string, object, (cart: z.output<typeof Cart>) => z.input<typeof Cart>]>([
+  ['was either edited or replaced', { items: [GIFT] }, () => ({ items: [{ id: 1, count: 2 }] })],
+  ['has left its list for another place', { items: [GIFT] }, ({ items }) => ({ first: items[0]! })],
+  ['has moved into a list', { first: GIFT }, ({ first }) => ({ items: [first!] })],
+  ['looks like one that is gone', { items: [GIFT, ONE] }, ({ items }) => ({ items: items.slice(1) })],
+])('an update fails if a part with such fields %s', async (_, stored, change) => {
+  expect(await updated(Cart, stored, change)).toEqual([stored, 'InvalidValue']);
+});
+
+test('an update fails if a computed default hides which fields its schema lacks', async () => {
+  let calls = 0;
+  const Ticket = z.object({ id: z.number().default(() => ++calls) });
+  expect(await updated(Ticket, { tax: 7 }, (ticket) => ticket)).toEqual([{ tax: 7 }, 'InvalidValue']);
+});
+
+test('an update keeps such fields within a transformed part, and one that is named like a method', async () => {
+  const Shelf = z.object({ by: z.record(z.string(), Item).transform((by) => new Map(Object.entries(by))) });
+  const stored = { by: { a: GIFT }, constructor: 'ada' };
+  const [value] = await updated(Shelf, stored, ({ by }) => ({ by: { ...Object.fromEntries(by), b: TWO } }));
+  expect(JSON.stringify(value)).toBe(JSON.stringify({ by: { a: GIFT, b: TWO }, constructor: 'ada' }));
 });
 
 test('a field that a transform reads is known, although the output lacks it', async () => {

@@ -2,7 +2,11 @@
 // update by the older code must not delete them.
 import { isRecord } from '@flotilla/errors/internal';
 import { isDeepEqual } from './deep-equality.js';
+import { addedObjects, mayHaveMoved } from './moved-parts.js';
 import type { StandardSchema } from './standard-schema.js';
+
+/** In a transformed part, the names of a wider object are taken for data. Each name costs a run of the schema. */
+const FIELDS_MAX = 64;
 
 type Fields = Record<string, unknown>;
 type Place = readonly [holder: Fields, name: string];
@@ -38,6 +42,8 @@ export async function withUnknownFields(
   let unknown = unseen;
   // A transform may read a field that its output lacks.
   if (!(await areIgnored(unseen))) {
+    // A schema that computes a default gives another output each time, so no field can be told to be ignored.
+    if (!(await areIgnored([]))) return undefined;
     unknown = [];
     for (const places of Map.groupBy(unseen, ([, name]) => name).values())
       if (await areIgnored(places)) unknown = unknown.concat(places);
@@ -46,45 +52,58 @@ export async function withUnknownFields(
   }
   const known = JSON.parse(textWithout(unknown)) as unknown;
   const target = JSON.parse(updated) as unknown;
-  if (!putBack(whole, known, JSON.parse(await encode(known)), target)) return undefined;
+  const unchanged = JSON.parse(await encode(known)) as unknown;
+  const added = addedObjects(unchanged, target);
+  const removed: unknown[] = [];
+  if (!putBack(whole, known, unchanged, target, removed) || removed.some((part) => mayHaveMoved(part, added)))
+    return undefined;
   const text = JSON.stringify(target);
   return isDeepEqual(await outputOf(text), await outputOf(updated)) ? text : undefined;
 }
 
-function* placesLackedBy(output: unknown, stored: unknown): Generator<Place, void, undefined> {
-  if (!isSameKind(stored, output)) return;
-  for (const [name, value] of Object.entries(stored)) {
-    if (name in (output as Fields)) yield* placesLackedBy((output as Fields)[name], value);
-    else if (!Array.isArray(stored)) yield [stored, name];
+/** @param isTransformed Whether the output has this part in another form, or under another name */
+function* placesLackedBy(output: unknown, stored: unknown, isTransformed = false): Generator<Place, void, undefined> {
+  if (typeof stored !== 'object' || stored === null) return;
+  const isAlike = !isTransformed && isSameKind(stored, output) && !(output instanceof Map);
+  const fields = Object.entries(stored);
+  const hasNames = !Array.isArray(stored) && (isAlike || fields.length <= FIELDS_MAX);
+  for (const [name, value] of fields) {
+    const isSeen = isAlike && (name in {} ? Object.hasOwn(output as Fields, name) : name in (output as Fields));
+    if (!isSeen && hasNames) yield [stored as Fields, name];
+    yield* placesLackedBy(isSeen ? (output as Fields)[name] : undefined, value, !isSeen);
   }
 }
 
 /**
  * Gives `target` the fields that `whole` has beyond `known`. Returns false if an item of a list has such fields, and
- * may have been either edited or replaced.
+ * may have been either edited or replaced, or looks like another one that is gone.
  *
  * @param unchanged What `target` would be if the update had changed nothing
+ * @param removed Gets the parts of `unchanged` that had such fields, and are no longer in their place
  */
-function putBack(whole: unknown, known: unknown, unchanged: unknown, target: unknown): boolean {
-  if (!isSameKind(whole, target) || isDeepEqual(whole, known)) return true;
+function putBack(whole: unknown, known: unknown, unchanged: unknown, target: unknown, removed: unknown[]): boolean {
+  if (isDeepEqual(whole, known)) return true;
+  if (!isSameKind(whole, target)) return removed.push(unchanged ?? known) > 0;
   const [knownParts, before, after] = [known, unchanged ?? {}, target] as [Fields, Fields, Fields];
-  const putInto = (name: string, part: unknown): boolean => putBack(whole[name], knownParts[name], before[name], part);
+  const putInto = (name: string, part: unknown): boolean =>
+    putBack(whole[name], knownParts[name], before[name], part, removed);
   if (!Array.isArray(target)) {
     return Object.keys(whole).every((name) => {
-      if (Object.hasOwn(after, name)) return !Object.hasOwn(knownParts, name) || putInto(name, after[name]);
+      if (Object.hasOwn(knownParts, name)) return putInto(name, Object.hasOwn(after, name) ? after[name] : undefined);
       // An assignment would take `__proto__` for the prototype.
-      if (!Object.hasOwn(knownParts, name))
-        Object.defineProperty(after, name, { value: whole[name], enumerable: true });
+      if (!Object.hasOwn(after, name)) Object.defineProperty(after, name, { value: whole[name], enumerable: true });
       return true;
     });
   }
-  const hasUnknown = (at: string): boolean => !isDeepEqual(whole[at], knownParts[at]);
   const items = Map.groupBy(target as unknown[], (item) => JSON.stringify(item));
   let lacksItem = false;
-  for (const at of Object.keys(whole)) {
-    const item = items.get(JSON.stringify(before[at]))?.shift();
-    if (item === undefined) lacksItem ||= hasUnknown(at);
-    else if (!putInto(at, item)) return false;
+  for (const [text, places] of Map.groupBy(Object.keys(whole), (at) => JSON.stringify(before[at]))) {
+    const found = items.get(text)?.splice(0, places.length) ?? [];
+    const [first = ''] = places;
+    const isAnyGone = found.length > 0 && found.length < places.length;
+    if (isAnyGone && places.some((at) => !isDeepEqual(whole[at], whole[first]))) return false;
+    lacksItem ||= places.slice(found.length).some((at) => !isDeepEqual(whole[at], knownParts[at]));
+    if (!places.every((at, position) => putInto(at, found[position]))) return false;
   }
   return !lacksItem || [...items.values()].every((added) => added.length === 0);
 }

@@ -222,7 +222,7 @@ export class Deploys {
     const { firstDeploys, newer, newest } = this.#viewFor(group);
     const isMixed = firstDeploys.size > (firstDeploys.has(this.own.id) ? 1 : 0);
     // Until its check, this member cannot tell which release is newer. The check needs only one group's majority.
-    if (this.state.kind === 'refused' || isMixed) this.checkAccepted();
+    if (this.state.kind === 'refused' || isMixed || !this.#check.hasFoundRecord) this.checkAccepted();
     this.checkMayRun(group);
     if (id < RELEASE_IDS_FROM) return newest;
     if (id === this.own.id || firstDeploys.has(id)) return newer.get(id);

@@ -49,7 +49,21 @@ export function takesSameCalls(one: DeployedRelease, other: DeployedRelease, run
     differingFiles(one, other) !== undefined &&
     haveSameMigrations(one, other) &&
     outlineOf(one) === outlineOf(other);
-  return isNamedAlike || isSameBuild(one, other, running);
+  return isNamedAlike || sharesDefinition(one, other) || isSameBuild(one, other, running);
+}
+
+/**
+ * Whether two programs, such as a web server and a worker, make the machine with one function. The defining file comes
+ * first among the files. An edit changes a file that both have, so only their entry points and what those add differ.
+ */
+function sharesDefinition(one: Release, other: Release): boolean {
+  const [own, others] = [digestsOf(one), digestsOf(other)];
+  return (
+    one.name === other.name &&
+    one.files?.[0]?.path === other.files?.[0]?.path &&
+    differingFiles(one, other)?.every((path) => own.has(path) !== others.has(path)) === true &&
+    haveSameMigrations(one, other)
+  );
 }
 
 function haveTrustedName(one: DeployedRelease, other: DeployedRelease): boolean {

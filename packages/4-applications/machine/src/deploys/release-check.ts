@@ -56,6 +56,8 @@ export interface Examiner {
 /** Decides once after each start whether this member may serve with its release. A bad release stops here. */
 export class ReleaseCheck {
   state: ReleaseState = { kind: 'checking' };
+  /** Whether the cluster is known to have run this machine. Otherwise it may be a renamed one. */
+  hasFoundRecord = false;
   readonly #member: DeployedMachine;
   readonly #release: Release;
   readonly #known: KnownCalls;
@@ -98,11 +100,13 @@ export class ReleaseCheck {
     const [stored, storedRollout] = await read('linearizable').catch(async (error: unknown) => {
       // Any replica can tell that this is only a restart, which must not wait for a majority of their group.
       const last = await read('stale');
+      this.hasFoundRecord ||= last[0] !== undefined;
       if (last[0]?.json<DeployRecord>().members[node.nodeId]?.release !== release.id) throw error;
       // That replica may lag, so the other members are asked too.
       await this.#member.exchangeRollout();
       return last;
     });
+    this.hasFoundRecord ||= stored !== undefined;
     rollout.adopt(storedRollout?.text(), true);
     this.#known.start(client);
     let record = stored?.json<DeployRecord>();

@@ -121,3 +121,13 @@ test('a release that may not run the group gives it no migrations, and takes no 
     barred: undefined,
   });
 });
+
+test.for<[string, Record<string, number>, boolean]>([
+  ['another entry point', { 'shop.js': 1, 'worker.js': 3 }, false],
+  ['an edited entry point', { 'shop.js': 1, 'web.js': 3 }, true],
+  ['another entry point and an edited definition', { 'shop.js': 4, 'worker.js': 3 }, true],
+  ['a bundle of another name', { 'main-a1.js': 4 }, true],
+])('the calls of a release with %s are checked or not', ([, files, isChecked]) => {
+  const { newest } = viewAmong([release(1, { 'shop.js': 1, 'web.js': 2 }), release(2, files)]);
+  expect(newest?.olderCode !== undefined).toBe(isChecked);
+});

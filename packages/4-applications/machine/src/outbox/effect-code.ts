@@ -16,7 +16,7 @@ import type { InOwnContext } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
-import { needsResult, resultError, type StoredResult, storedResultOf, withoutUnreadResult } from './effect-result.js';
+import { needsResult, resultError, type StoredResult, storedResultOf, resultForDone } from './effect-result.js';
 import { effectAmong } from './effect-version.js';
 import type { FailurePrinter } from './failure-printer.js';
 import { type Methods, OwnInstance, type OwnInstanceParts } from './own-instance.js';
@@ -120,7 +120,7 @@ export class EffectCode {
       const returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
       if (item.done !== undefined) stored = storedResultOf(returned, args);
       const machine = machines.get(address.machine) as AnyMachine;
-      stored = withoutUnreadResult(stored, machine, item);
+      stored = resultForDone(stored, machine, item);
       if (stored.isLost && needsResult(machine, item)) throw resultError(stored);
     } catch (thrown) {
       if (signal.aborted || own?.isCutOffBy(thrown) === true) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../define-machine.js';
-import { needsResult, storedResultOf, withoutUnreadResult } from './effect-result.js';
+import { needsResult, storedResultOf, resultForDone } from './effect-result.js';
 
 class Charge {
   readonly id = 7n;
@@ -37,8 +37,8 @@ test.each([
 test.each([
   ['a value that throws when it is read', unreadable, [], 'InvalidArgument'],
   ['a Response', new Response('paid'), [], 'InvalidArgument'],
-  ['a promise in a property', { receipt: Promise.resolve(1) }, [], 'InvalidArgument'],
-  ['a Float32Array in a property', { vector: Float32Array.of(1) }, [], 'InvalidArgument'],
+  ['promises in a list', [Promise.resolve(1)], [], 'InvalidArgument'],
+  ['a Float32Array', Float32Array.of(1), [], 'InvalidArgument'],
   ['an instance with an inherited getter', new (class extends Receipt {})(), [], 'InvalidArgument'],
   ['a function', () => 1, [], 'InvalidArgument'],
   ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), [], 'InvalidArgument'],
@@ -88,5 +88,13 @@ test.each([
   ['checks', 200_000, false],
 ])('with done %s, leaving out a result of %i bytes is %s', (done, length, isLost) => {
   const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done };
-  expect(withoutUnreadResult(storedResultOf('x'.repeat(length), []), machine, item).isLost).toBe(isLost);
+  expect(resultForDone(storedResultOf('x'.repeat(length), []), machine, item).isLost).toBe(isLost);
+});
+
+test.each([
+  ['seen', true],
+  ['headers', false],
+])('a result whose property %s lacks its data is lost if done names that', (name, isLost) => {
+  const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done: 'reads' };
+  expect(resultForDone(storedResultOf({ id: 1, [name]: new Headers() }, []), machine, item).isLost).toBe(isLost);
 });

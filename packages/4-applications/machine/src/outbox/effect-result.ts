@@ -1,4 +1,4 @@
-import { checkSizeSoFar, isError, isFlotillaError } from '@flotilla/errors/internal';
+import { checkSizeSoFar, isError, isFlotillaError, shown } from '@flotilla/errors/internal';
 import {
   ARGUMENT_BYTES_MAX,
   ARGUMENTS_LIMIT,
@@ -23,6 +23,8 @@ interface KeptResult {
   readonly bytes: number;
   /** Whether it differs from what the effect returned, which was not plain data. */
   readonly isCopy: boolean;
+  /** The properties of a copy that lack their data. */
+  readonly emptied?: readonly string[];
 }
 
 interface LostResult {
@@ -47,7 +49,10 @@ export function storedResultOf(returned: unknown, args: readonly unknown[]): Sto
     try {
       const copy = plainCopyOf(returned);
       if (copy === undefined) throw new TypeError('it has no data');
-      return storable(copy, args, true);
+      const emptied = Object.entries(returned as object).flatMap(([name, part]) => (hidesData(part) ? [name] : []));
+      if (hidesData(returned) || hasGetters(returned) || (Array.isArray(returned) && emptied.length > 0))
+        throw new TypeError('the data of its objects is not in their fields; return the values that you need');
+      return { ...storable(copy, args, true), emptied };
     } catch (error) {
       return lostResultOf(error);
     }
@@ -80,9 +85,15 @@ export function needsResult(machine: AnyMachine, item: StoredOutboxItem): boolea
   return someDoneReads(machine, item, (text) => item.failed !== undefined || !/\bresultLost\b/.test(text));
 }
 
-/** A large result that no `done` reads would only burden the log and the memory of all replicas. */
-export function withoutUnreadResult(stored: StoredResult, machine: AnyMachine, item: StoredOutboxItem): StoredResult {
-  if (stored.isLost || stored.bytes <= UNREAD_BYTES_MAX || someDoneReads(machine, item, () => true)) return stored;
+/**
+ * Leaves out a result of which `done` names a property that lacks its data. A large result that no `done` reads would
+ * only burden the log and the memory of all replicas.
+ */
+export function resultForDone(stored: StoredResult, machine: AnyMachine, item: StoredOutboxItem): StoredResult {
+  if (stored.isLost) return stored;
+  const named = stored.emptied?.find((name) => someDoneReads(machine, item, (text) => text.includes(name)));
+  if (named !== undefined) return lostResultOf(new TypeError(`the data of ${shown(named)} is not in its fields`));
+  if (stored.bytes <= UNREAD_BYTES_MAX || someDoneReads(machine, item, () => true)) return stored;
   return { isLost: true, code: 'LimitExceeded', reason: `takes ${stored.bytes} bytes, and is never read` };
 }
 
@@ -101,7 +112,7 @@ function someDoneReads(
 }
 
 /** The result is checked inside an array, as the arguments of `done` will hold it. */
-function storable(result: unknown, args: readonly unknown[], isCopy: boolean): StoredResult {
+function storable(result: unknown, args: readonly unknown[], isCopy: boolean): KeptResult {
   const encoded = encodeValue([result, ...args], 'result', ARGUMENTS_LIMIT);
   return { isLost: false, result: (decodeValue(encoded) as unknown[])[0], bytes: encoded.length, isCopy };
 }
@@ -133,11 +144,6 @@ function plainCopyOf(root: unknown): unknown {
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);
-    // Deeper objects are mostly the insides of a library, such as the socket behind an answer.
-    if (kind !== 'object' && ancestors.size <= 2 && hidesData(value, ancestors.size === 1))
-      throw new TypeError(
-        `the data of a ${value.constructor.name} is not in its fields; return the values that you need`,
-      );
     const fields = Object.keys(value).map((name) => [copy(name), copy(fieldOf(value, name))]);
     return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
   }
@@ -145,14 +151,21 @@ function plainCopyOf(root: unknown): unknown {
   return copy(root);
 }
 
-/** Whether `done` would miss something in a copy of the own fields, as the `status` of a `Response`. */
-function hidesData(instance: object, isWholeResult: boolean): boolean {
-  if (ArrayBuffer.isView(instance) || Object.keys(instance).length === 0) return true;
-  return isWholeResult && hasGetters(Object.getPrototypeOf(instance) as object | null);
+/** Whether a copy of its own fields would stand for it. */
+function isCopiedByFields(value: unknown): value is object {
+  return typeof value === 'object' && kindOf(value) === 'other' && !isError(value) && !fieldOf(value, 'toJSON');
 }
 
-function hasGetters(prototype: object | null): boolean {
-  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
-  const own = Object.values(Object.getOwnPropertyDescriptors(prototype));
-  return own.some((each) => each.get !== undefined) || hasGetters(Object.getPrototypeOf(prototype) as object | null);
+/** Whether such a copy would be empty, as that of a `Response`, or of another type. */
+function hidesData(value: unknown): boolean {
+  return isCopiedByFields(value) && (ArrayBuffer.isView(value) || Object.keys(value).length === 0);
+}
+
+/** Whether its class has getters, which such a copy would lack. */
+function hasGetters(value: unknown): boolean {
+  if (!isCopiedByFields(value)) return false;
+  for (let own: object = Object.getPrototypeOf(value); Object.getPrototypeOf(own); own = Object.getPrototypeOf(own)) {
+    if (Object.values(Object.getOwnPropertyDescriptors(own)).some((each) => each.get !== undefined)) return true;
+  }
+  return false;
 }

@@ -27,8 +27,13 @@ export function checkBindings(
     const isPositional = name === undefined || name.startsWith('?');
     if (isPositional) position++;
     let value: unknown = isPositional ? values[position - 1] : undefined;
-    if (value === undefined && name !== undefined && named !== undefined)
-      value = named.get(named.has(name) || !allowBareNamedParameters ? name : name.slice(1));
+    if (value === undefined && name !== undefined && named !== undefined) {
+      const isBare = allowBareNamedParameters && !named.has(name);
+      value = named.get(isBare ? name.slice(1) : name);
+      // Node gives a bare name to only one of `:a` and `@a`.
+      if (isBare && [...':@$'].some((sign) => sign !== name[0] && parameters.includes(sign + name.slice(1))))
+        throw badParameter(sql, name, 'occurs with two signs. Use one sign for it');
+    }
     const flaw = flawOfValue(value);
     if (flaw !== undefined) throw badParameter(sql, name ?? String(position), flaw);
   }

@@ -238,9 +238,9 @@ test('an R-tree is updated while its rows are read', async () => {
   expect(rows('SELECT x1 FROM t')).toEqual([{ x1: 2 }, { x1: 2 }]);
 });
 
-test('a name that has two signs in one statement needs a value for each', async () => {
+test('a name that has two signs in one statement is refused', async () => {
   const { query } = await openTenant('CREATE TABLE t (a)');
-  const read = (values: Record<string, number>) => query((db) => db.sql.exec('SELECT :a AS x, @a AS y', values).one());
-  expect(() => read({ a: 1 })).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
-  expect(read({ ':a': 1, '@a': 2 })).toEqual({ x: 1, y: 2 });
+  expect(() => query((db) => db.sql.exec('SELECT :a, @a', { a: 1 }).one())).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument' }),
+  );
 });

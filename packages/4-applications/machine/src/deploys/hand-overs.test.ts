@@ -40,3 +40,9 @@ test('a member that has refused a transfer is not too slow', async () => {
   await handOver();
   expect(code.isTooSlow(GROUP, 2)).toBe(false);
 });
+
+test('the calls that arrive during a transfer start no other', async () => {
+  const { state, handOver } = leader(timedOut('a transfer', 5_000));
+  await Promise.all([handOver(), handOver()]);
+  expect(state.targets).toEqual([2]);
+});

@@ -68,12 +68,12 @@ export async function restoreInstance(target: Target, saved: SavedInstance): Pro
     await using lease = await client.lease({ key: headKey, ttlMs: HOLD_TTL_MS, signal });
     const holdKey = holdsPrefix(headKey) + lease.id;
     await client.put(holdKey, '', { lease: lease.id, signal });
-    // Its puts mark the instance as imported. But it is no copy, and the timers that may have run are set aside.
+    // Its puts mark the instance as imported. In its own cluster it is no copy: due timers are set aside.
     const mark = importMarkOf(headKey);
-    const wasImported = (await client.get(mark, { signal })) !== undefined;
+    const isCopy = saved.clusterId !== client.clusterId || (await client.get(mark, { signal })) !== undefined;
     await using cleanUp = new AsyncDisposableStack();
     // If the delete fails, the status says that effects are paused.
-    if (!wasImported) cleanUp.defer(() => client.delete(mark).then(ignore, ignore));
+    if (!isCopy) cleanUp.defer(() => client.delete(mark).then(ignore, ignore));
     report = await restoreHeld(target, saved, holdKey);
   }
   await whenIndexed({ store: client, runtime: systemRuntime }, signal);

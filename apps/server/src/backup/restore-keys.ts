@@ -70,14 +70,14 @@ export async function savedKeys(backup: SavedPairs, { keyspace, prefix }: KeySco
   const wanted = start + toOneByteString(prefix);
   // The empty key of a named keyspace is the first one that a drop deletes.
   const isNamed = typeof keyspace === 'string';
-  const { pairs, backupAtMs } = await backup.select({
+  const { pairs, ...origin } = await backup.select({
     prefixes: [isNamed ? start : wanted],
     isWanted: (key) => key === start || key.startsWith(wanted),
   });
   const found = new Map<string, SavedPair>();
   for (const [key, pair] of isNamed && !pairs.has(start) ? [] : pairs)
     if (key !== start) found.set(key.slice(start.length), pair);
-  return { pairs: found, backupAtMs };
+  return { pairs: found, ...origin };
 }
 
 /** An empty selection if the backup has no keyspace with that name. */

@@ -27,13 +27,15 @@ export interface SavedInstance {
   readonly otherKeys: readonly Put[];
   readonly work: SavedWork;
   readonly backupAtMs: number;
+  /** The cluster of which it is a backup. */
+  readonly clusterId: string;
 }
 
 /** Undefined if the backup lacks it. @throws {FlotillaError} InvalidArgument if it is a tenant, or is not whole */
 export async function savedInstance(backup: SavedPairs, headKey: string): Promise<SavedInstance | undefined> {
   const stored = keyspacePrefix(SHARDED_KEYSPACE) + toOneByteString(Buffer.from(headKey));
   const mailbox = mailboxOf(stored);
-  const { pairs, backupAtMs } = await backup.select({ prefixes: [stored, mailbox] });
+  const { pairs, backupAtMs, clusterId } = await backup.select({ prefixes: [stored, mailbox] });
   const value = pairs.get(stored)?.value;
   if (value === undefined) return undefined;
   if (value[0] === TENANT_HEAD_FORMAT)
@@ -52,5 +54,5 @@ export async function savedInstance(backup: SavedPairs, headKey: string): Promis
     head.former !== undefined && suffix !== '' && suffix !== IMPORTED_SUFFIX && suffix < SAVE_DELETES_UNTIL;
   const otherKeys = keys.filter(({ suffix }) => suffix === ENTRIES_SUFFIX || isFormerState(suffix));
   const work = decodeSavedWork(encodeKeys(keys.filter(({ suffix }) => suffix >= SAVE_DELETES_UNTIL)));
-  return { head, parts, otherKeys, work, backupAtMs };
+  return { head, parts, otherKeys, work, backupAtMs, clusterId };
 }

@@ -17,6 +17,7 @@ export interface Selection {
   readonly pairs: ReadonlyMap<string, SavedPair>;
   /** The time of the point, or that at which the file was begun, in ms since 1970. */
   readonly backupAtMs: number;
+  readonly clusterId: string;
 }
 
 interface Wanted {
@@ -56,14 +57,15 @@ export class SavedPairs implements AsyncDisposable {
   async select(wanted: Wanted): Promise<Selection> {
     const { prefixes, isWanted = () => true } = wanted;
     const pairs = new Map<string, SavedPair>();
-    let [backupAtMs, bytes] = [0, 0];
+    let [backupAtMs, clusterId, bytes] = [0, '', 0];
     let current = { group: -1, keys: [] as string[], bytesBefore: 0 };
     for await (const part of this.#parts(wanted)) {
       if (this.#reading.signal.aborted) throw aborted('nothing was restored', { outcome: 'definite' });
       // In a stream, the whole backup or its current group may begin again.
       if (part.kind === 'head') {
         pairs.clear();
-        [backupAtMs, bytes, current] = [part.head.time, 0, { group: -1, keys: [], bytesBefore: 0 }];
+        ({ time: backupAtMs, clusterId } = part.head);
+        [bytes, current] = [0, { group: -1, keys: [], bytesBefore: 0 }];
       } else if (part.kind === 'group') {
         if (part.group === current.group) {
           for (const key of current.keys) pairs.delete(key);
@@ -80,7 +82,7 @@ export class SavedPairs implements AsyncDisposable {
         current.keys.push(key);
       }
     }
-    return { pairs, backupAtMs };
+    return { pairs, backupAtMs, clusterId };
   }
 
   #parts({ prefixes, isFollowed = false }: Wanted): BackupParts {

@@ -1,5 +1,5 @@
 // The effects of a copy wait until somebody resumes them. Marks say which instances are copies. They lie among the keys
-// of indexes, so no client can put one, and all have one prefix, so one delete ends them.
+// of indexes, so a client can only ask for that of an import. All have one prefix, so one delete ends them.
 import { INDEX_ROOT, keyInVshard } from './index-keys.js';
 import { RESERVED_PREFIX } from './reserved-keys.js';
 

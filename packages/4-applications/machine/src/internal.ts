@@ -95,3 +95,4 @@ export {
 
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';
+export { OF_CALLER } from './deploys/release.js';

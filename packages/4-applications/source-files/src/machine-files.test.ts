@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { databaseMachine, defineMachine, definingFilesOf } from '@flotilla/machine/internal';
+import { databaseMachine, defineMachine, definingFilesOf, OF_CALLER } from '@flotilla/machine/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import { codeFilesOf } from './machine-files.js';
 
@@ -23,7 +23,7 @@ const APPLICATION = {
 };
 
 /** Reads a machine that `server.ts` defines. */
-function read(changes: Record<string, string> = {}, code: object = CODE, module?: string) {
+function read(changes: Record<string, string> = {}, code: object = CODE, module?: string, stack = ['server.ts']) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'machine-files-')));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries({ ...APPLICATION, ...changes })) {
@@ -31,7 +31,11 @@ function read(changes: Record<string, string> = {}, code: object = CODE, module?
     writeFileSync(join(root, path), text);
   }
   symlinkSync(join(root, 'shared'), join(root, 'node_modules/linked'));
-  const machine = databaseMachine(code as typeof CODE, {}, [join(root, 'server.ts')]);
+  const machine = databaseMachine(
+    code as typeof CODE,
+    {},
+    stack.map((path) => join(root, path)),
+  );
   return codeFilesOf(machine, module && pathToFileURL(join(root, module)).href);
 }
 
@@ -82,6 +86,22 @@ test.for([[[]], [['[eval]']], [['https://example.com/server.ts']]])(
     expect(codeFilesOf(databaseMachine(CODE, {}, files)).unseen).toBeDefined();
   },
 );
+
+test('only a file that calls the one with the functions counts as part of the calling program', () => {
+  const ofCaller = (...stack: string[]) =>
+    read({ 'other.ts': '' }, CODE, undefined, stack).files.flatMap(({ path }) =>
+      path.endsWith(OF_CALLER) ? [path] : [],
+    );
+  expect([ofCaller('server.ts', 'other.ts'), ofCaller('other.ts', 'server.ts')]).toEqual([
+    [`other.ts${OF_CALLER}`],
+    [],
+  ]);
+});
+
+test('a template without a placeholder is a plain specifier', () => {
+  const { files, unseen } = read({ 'server.ts': 'await import(`./late.ts`);' });
+  expect([files.some(({ path }) => path === 'late.ts'), unseen]).toEqual([true, undefined]);
+});
 
 test('a helper that a new require loads is part of the code', () => {
   const { files } = read({ 'server.ts': "createRequire(import.meta.url)('./late.ts');" });

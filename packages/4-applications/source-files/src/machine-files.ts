@@ -8,6 +8,7 @@ import {
   definingFilesOf,
   FUNCTIONS_FILE,
   functionTextsOf,
+  OF_CALLER,
   releaseDigestOf,
   versionsOf,
 } from '@flotilla/machine/internal';
@@ -54,8 +55,14 @@ function filesBehind(callers: readonly string[], functions: Functions, module: s
     if (!read.has(url)) read.set(url, readDefiningFile(url));
     return read.get(url);
   };
-  const files = digestsOf(roots, fileOf, module ?? first).map(releaseFileOf);
-  const all = [...read.values()].filter((file) => file !== undefined);
+  const readSoFar = (): DefiningFile[] => [...read.values()].filter((file) => file !== undefined);
+  const inner = new Set(digestsOf([first], fileOf, module ?? first).map(([path]) => path));
+  // The first file may only wrap the definition. The functions and their helpers are then in those of its callers.
+  const suffix = roots.length > 1 && hasFunctions(readSoFar(), functions) ? OF_CALLER : '';
+  const files = digestsOf(roots, fileOf, module ?? first).map(([path, digest]) =>
+    releaseFileOf([inner.has(path) ? path : path + suffix, digest]),
+  );
+  const all = readSoFar();
   // With `module`, the effects may come from that.
   return { files, unseen: gapIn(all, module === undefined ? functions : []) };
 }
@@ -69,10 +76,13 @@ function gapIn(files: readonly DefiningFile[], functions: Functions): string | u
   const loader = files.find(({ loadsMore }) => loadsMore);
   if (loader === undefined) return undefined;
   // Most bundles load an optional package somewhere. That matters only if the functions come from elsewhere.
+  return hasFunctions(files, functions) ? undefined : `${loader.path} loads its functions from a computed path`;
+}
+
+function hasFunctions(files: readonly DefiningFile[], functions: Functions): boolean {
   const texts = files.map(({ path }) => readFileSync(path, 'utf8'));
   const isFound = (word: string): boolean => texts.some((text) => text.includes(word));
-  const isLoaded = functions.some(([, text]) => !lastingWordsOf(text).every(isFound));
-  return isLoaded ? `${loader.path} loads its functions from a computed path` : undefined;
+  return functions.every(([, text]) => lastingWordsOf(text).every(isFound));
 }
 
 /** The words of a function's strings and properties. A compiler leaves those as they are. */

@@ -33,7 +33,7 @@ export function specifiersIn(tokens: Iterable<SourceToken>): Specifiers {
   /** The first token of the specifier in a call, if that was the last token. */
   let start: string | undefined;
   let makesRequire = false;
-  for (const { type, text, value } of tokens) {
+  for (const { type, text, value } of withPlainTemplates(tokens)) {
     makesRequire ||= text === 'createRequire';
     const isMadeRequire =
       makesRequire && beforeThat === ')' && type === tokTypes.string && RELATIVE.test(String(value));
@@ -53,6 +53,18 @@ export function specifiersIn(tokens: Iterable<SourceToken>): Specifiers {
     [before, beforeThat] = [text, before];
   }
   return found;
+}
+
+/** Gives a template without a placeholder as one string. */
+function* withPlainTemplates(tokens: Iterable<SourceToken>): Generator<SourceToken, void, undefined> {
+  const held: SourceToken[] = [];
+  for (const token of tokens) {
+    if (held.length === 0 && token.type !== tokTypes.backQuote) yield token;
+    else if (held.push(token) === 2 && token.type !== tokTypes.template) yield* held.splice(0);
+    else if (held.length === 3 && token.type !== tokTypes.backQuote) yield* held.splice(0);
+    else if (held.length === 3) yield { ...(held.splice(0)[1] as SourceToken), type: tokTypes.string };
+  }
+  yield* held;
 }
 
 /** For `type { A }` and `{ type A, type B }`. */

@@ -77,7 +77,9 @@ test("what would leave the command or change Flotilla's own tables is refused, a
 test('ambiguous names of parameters are refused each time', async () => {
   const { command } = await openTenant('CREATE TABLE t (a, b)');
   const run: Run = (db) => db.prepare('INSERT INTO t VALUES (:a, $a)').run({ a: 1 });
-  for (let time = 0; time < 2; time++) expect(() => command(run)).toThrow('conflicting names');
+  const bySql: Run = (db) => db.sql.exec('INSERT INTO t VALUES (:a, $a)', { a: 1 });
+  for (const each of [run, run, bySql])
+    expect(() => command(each)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
 });
 
 test('one command creates and fills a full-text index', async () => {
@@ -236,11 +238,4 @@ test('an R-tree is updated while its rows are read', async () => {
       db.prepare('UPDATE t SET x1 = 2 WHERE id = ?').run(id!);
   });
   expect(rows('SELECT x1 FROM t')).toEqual([{ x1: 2 }, { x1: 2 }]);
-});
-
-test('a name that has two signs in one statement is refused', async () => {
-  const { query } = await openTenant('CREATE TABLE t (a)');
-  expect(() => query((db) => db.sql.exec('SELECT :a, @a', { a: 1 }).one())).toThrow(
-    expect.objectContaining({ code: 'InvalidArgument' }),
-  );
 });

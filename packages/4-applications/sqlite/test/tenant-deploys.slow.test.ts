@@ -32,7 +32,7 @@ test('the calls of the first new member run on its release, also with an idempot
     expect(await renewed.of(key, PATIENT).read('SELECT phone FROM notes WHERE id = 2')).toEqual([{ phone: '555' }]);
 });
 
-test('where no replica has the release, its migrations run, and only a call with a new argument is refused', async () => {
+test('where no replica has the release, its migrations run, and only a changed function is refused', async () => {
   const { members, start } = await tenantCluster(2, { numGroups: 2, replicationFactor: 1 });
   const { node } = members[0]!;
   await until(
@@ -46,7 +46,6 @@ test('where no replica has the release, its migrations run, and only a call with
   const codes = new Set<string>();
   for (const key of KEYS) {
     expect(await renewed.of(key, PATIENT).read('SELECT phone FROM notes WHERE phone NOT NULL')).toEqual([]);
-    await add(renewed, key, ['plain']);
     const code = await add(renewed, key, ['new', '555']).then(
       () => 'stored',
       (error) => `${error.code} ${error.outcome}`,

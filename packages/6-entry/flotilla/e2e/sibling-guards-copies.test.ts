@@ -157,6 +157,29 @@ test('effects wait after each import, but not after the restore of one instance'
   expect(await paused()).toBeUndefined();
 });
 
+test('effects wait in a tenant or an instance from the backup of another cluster', async () => {
+  const { at, sent, mailServer, start, untilSent } = await scene();
+  const [original, staging] = await Promise.all([start('original'), start('staging')]);
+  const copies = [
+    ['shop', 'a'],
+    ['shop', 'b'],
+    ['shop', 'c'],
+    ['order', 'd'],
+  ] as const;
+  for (const [kind, key] of copies) await original.member.machine(kind).of(key).note('first');
+  await writeFile(at('file'), backup(original.member));
+  await staging.member.machine('shop').copyFrom(at('file'), { key: 'a' });
+  await staging.run('tenant', 'copy-from', at('file'), 'b', '--yes');
+  await staging.run('tenant', 'restore', at('file'), 'c', '--yes');
+  await staging.run('machine', 'restore', at('file'), 'order', 'd', '--yes');
+  mailServer.resolve();
+  for (const [kind, key] of copies) await staging.member.machine(kind).of(key).mail(key);
+  await staging.untilPaused(4);
+  expect(sent).toEqual([]);
+  await staging.client.resumeEffects();
+  await untilSent(4);
+});
+
 test('each way of replacing a tenant or an instance first takes a point', async () => {
   const { at, start } = await scene();
   const http = `http://127.0.0.1:${await freePort()}`;

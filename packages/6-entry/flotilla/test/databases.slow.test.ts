@@ -112,7 +112,6 @@ test('servers without the code of a database keep its files, also one that joins
   const { stack, start, optionsOf } = await scene(2, 1);
   const plain = stack.use(await serve(optionsOf(0)));
   await (await plain.client()).put('kept', 'yes');
-  await until('the level has risen', () => plain.node.status().clusterLevel === 11);
   await plain.stop();
   const first = await start(0);
   await first.machine('team').of('a').add('one');

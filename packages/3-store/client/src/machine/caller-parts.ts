@@ -15,6 +15,7 @@ export interface CallerParts {
   readonly sender: Caller;
   readonly runtime: Runtime;
   readonly settings: OrderSettings;
+  readonly clusterId: () => string | undefined;
   /** The group of a vShard, as far as the client knows. */
   readonly groupOf: (vshard: number) => number | undefined;
   /** See `ClusterView.askAny`. */
@@ -37,6 +38,7 @@ export function callerPartsOf(client: BasicCalls): CallerParts {
     sender: caller,
     runtime,
     settings,
+    clusterId: () => view.clusterId,
     groupOf: (vshard) => view.groupOf(vshard),
     askAny: (body, read) => view.askAny(body, read),
     tokenFailure: () => view.tokenFailure(),

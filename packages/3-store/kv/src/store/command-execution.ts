@@ -40,7 +40,7 @@ import { noteImportedKey } from './import-stamps.js';
 import { deleteWithEntries, prepareForPut } from './index-entries.js';
 import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
-import { markAsImported, unmarkIfRemoved } from './copy-marks.js';
+import { isImportMark, markAsImported, unmarkIfRemoved } from './copy-marks.js';
 import { createKeyspace, dropKeyspace, keyspaceRefusal } from './named-keyspaces.js';
 import { RangeScan, UNCOMMITTED } from './range-scan.js';
 import { answerBytesOf, keyValueOf, type Version } from './version.js';
@@ -189,7 +189,7 @@ class Execution {
     if (isStoredMachineKey(key)) noteImportedKey(this.#store, put.key);
     const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value, put.keepsMarks === true);
     const before = isStored ? this.#write(key, value, put.lease, put) : undefined;
-    if (isStored && put.marksCopy === true) markAsImported(this.#store, key);
+    if (put.marksCopy === true && (isStored || isImportMark(key))) markAsImported(this.#store, key);
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };
   }
 

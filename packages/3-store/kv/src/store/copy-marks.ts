@@ -7,6 +7,7 @@ import {
   instanceOfHead,
   keyspacePrefix,
   mailboxOf,
+  RESERVED_PREFIX,
   RESTORE_MARKS,
   restoreMarkOf,
   SHARDED_KEYSPACE,
@@ -38,12 +39,16 @@ export function copyKindOf(store: KvStore, head: string): CopyKind | undefined {
   return store.latest(KEYSPACE + restoreMarkOf(vshard)) === undefined ? undefined : 'restore';
 }
 
-/** A client has put this key. If it belongs to an instance or its mailbox, the instance is a copy from now on. */
+export function isImportMark(key: string): boolean {
+  return key.startsWith(FOLDERS.import);
+}
+
+/** A client has put this key. If it is a mark, or belongs to an instance or its mailbox, that instance is a copy. */
 export function markAsImported(store: KvStore, key: string): void {
   const tagEnd = key.indexOf('}') + 1;
   // A hold has a lease, and brings nothing that could run.
   if (tagEnd === 0 || key.startsWith(HOLDS_FOLDER, tagEnd)) return;
-  const head = key.slice(0, tagEnd).replace('~{', '{');
+  const head = key.slice(0, tagEnd).replace('~{', '{').replace(IMPORT_MARKS, RESERVED_PREFIX.machine);
   const mark = storedImportMark(head);
   if (store.latest(mark) === undefined && instanceOfHead(fromOneByteString(head, KEYSPACE.length)) !== undefined)
     store.put(mark, EMPTY, 0);

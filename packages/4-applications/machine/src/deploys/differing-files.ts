@@ -1,6 +1,6 @@
 // Computers that run one build may each have their own settings file, which the code imports. Their releases then have
 // different ids for good, although no deploy is under way.
-import { type DeployedRelease, FUNCTIONS_FILE, type Release } from './release.js';
+import { type DeployedRelease, FUNCTIONS_FILE, OF_CALLER, type Release } from './release.js';
 
 /** On fewer members, a version of a file for each may be that many deploys which overlap. */
 const MEMBERS_MIN = { withName: 3, withoutName: 4 };
@@ -53,15 +53,15 @@ export function takesSameCalls(one: DeployedRelease, other: DeployedRelease, run
 }
 
 /**
- * Whether two programs, such as a web server and a worker, make the machine with one function. The defining file comes
- * first among the files. An edit changes a file that both have, so only their entry points and what those add differ.
+ * Whether two programs, such as a web server and a worker, make the machine with one function. Only their entry points
+ * differ, and the files that just one of them imports.
  */
 function sharesDefinition(one: Release, other: Release): boolean {
   const [own, others] = [digestsOf(one), digestsOf(other)];
   return (
     one.name === other.name &&
-    one.files?.[0]?.path === other.files?.[0]?.path &&
-    differingFiles(one, other)?.every((path) => own.has(path) !== others.has(path)) === true &&
+    differingFiles(one, other)?.every((path) => path.endsWith(OF_CALLER) && own.has(path) !== others.has(path)) ===
+      true &&
     haveSameMigrations(one, other)
   );
 }

@@ -1,7 +1,7 @@
 import { callOf, decodeValue } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { viewOf } from './release-view.js';
-import { ANY_PARAMETERS, type DeployedRelease } from './release.js';
+import { ANY_PARAMETERS, type DeployedRelease, OF_CALLER } from './release.js';
 
 const MIGRATION = { id: 'a', otherIds: [], name: '', reverts: [], schemaChanges: [], tables: [] } as never;
 const NO_CALLS = {
@@ -123,11 +123,12 @@ test('a release that may not run the group gives it no migrations, and takes no 
 });
 
 test.for<[string, Record<string, number>, boolean]>([
-  ['another entry point', { 'shop.js': 1, 'worker.js': 3 }, false],
-  ['an edited entry point', { 'shop.js': 1, 'web.js': 3 }, true],
-  ['another entry point and an edited definition', { 'shop.js': 4, 'worker.js': 3 }, true],
+  ['another entry point', { 'shop.js': 1, [`worker.js${OF_CALLER}`]: 3 }, false],
+  ['an edited entry point', { 'shop.js': 1, [`web.js${OF_CALLER}`]: 3 }, true],
+  ['another entry point and an edited definition', { 'shop.js': 4, [`worker.js${OF_CALLER}`]: 3 }, true],
+  ['a renamed file of its functions', { 'shop.js': 1, 'commands.ts': 3 }, true],
   ['a bundle of another name', { 'main-a1.js': 4 }, true],
 ])('the calls of a release with %s are checked or not', ([, files, isChecked]) => {
-  const { newest } = viewAmong([release(1, { 'shop.js': 1, 'web.js': 2 }), release(2, files)]);
+  const { newest } = viewAmong([release(1, { 'shop.js': 1, [`web.js${OF_CALLER}`]: 2 }), release(2, files)]);
   expect(newest?.olderCode !== undefined).toBe(isChecked);
 });

@@ -9,6 +9,9 @@ export const ANY_PARAMETERS: number = 2 ** 30;
 /** Among the files of a release, it stands for the text of the functions, which a program may choose at its start. */
 export const FUNCTIONS_FILE = 'the text of its functions';
 
+/** Ends the path of a file that has none of the machine's functions, and only leads to the call that defines it. */
+export const OF_CALLER = ' (of the calling program)';
+
 /** A migration, as any member can run it. */
 export interface MigrationScript extends MigrationIdentity {
   /** For messages: its place in the option, or its file. */

@@ -42,6 +42,19 @@ export function readsArgument(text: string, position: number): boolean {
   return list === undefined || (parameter !== undefined && isRead(tokens, parameter));
 }
 
+/** Whether a function names a property, or may pass the whole argument at a position on. */
+export function mayReadProperty(text: string, position: number, property: string): boolean {
+  const tokens = tokensOf(text);
+  const list = parameterListOf(text, tokens);
+  const [first, ...others] = list?.[position] ?? [];
+  if (first === undefined) return list === undefined;
+  if (tokens.some(({ value }) => value.match(WORD)?.includes(property))) return true;
+  if (first.value === '{') return others.some(({ value }) => value === '...');
+  const isWhole = (token: Token, at: number): boolean =>
+    token !== first && !isProperty(tokens, at) && !['.', '?.'].includes(tokens[at + 1]?.value ?? '');
+  return tokens.some((token, at) => token.value === first.value && isWhole(token, at));
+}
+
 /** Only a plain name can be unread: a default may have side effects, and a pattern may throw. */
 function isRead(tokens: readonly Token[], [name, ...others]: readonly Token[]): boolean {
   return name === undefined || others.length > 0 || mayRead(tokens, name);

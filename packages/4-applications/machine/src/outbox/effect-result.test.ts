@@ -38,7 +38,7 @@ test.each([
   ['a value that throws when it is read', unreadable, [], 'InvalidArgument'],
   ['a Response', new Response('paid'), [], 'InvalidArgument'],
   ['promises in a list', [Promise.resolve(1)], [], 'InvalidArgument'],
-  ['a Float32Array', Float32Array.of(1), [], 'InvalidArgument'],
+  ['a Float32Array at any depth', { data: [{ vector: Float32Array.of(1) }] }, [], 'InvalidArgument'],
   ['an instance with an inherited getter', new (class extends Receipt {})(), [], 'InvalidArgument'],
   ['a function', () => 1, [], 'InvalidArgument'],
   ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), [], 'InvalidArgument'],
@@ -54,6 +54,8 @@ const machine = defineMachine({
   initial: () => ({ seen: [] as unknown[] }),
   commands: {
     reads: (state, result: unknown) => void state.seen.push(result),
+    readsId: (state, result: { id: number }) => void state.seen.push(result.id),
+    picksId: (state, { id }: { id: number }) => void state.seen.push(id),
     takesAll: (state, ...all: unknown[]) => void state.seen.push(all),
     takesNothing: (state) => void state.seen.push(0),
     skips: (state, _result: unknown, id: number) => void state.seen.push(id),
@@ -92,9 +94,12 @@ test.each([
 });
 
 test.each([
-  ['seen', true],
-  ['headers', false],
-])('a result whose property %s lacks its data is lost if done names that', (name, isLost) => {
-  const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done: 'reads' };
-  expect(resultForDone(storedResultOf({ id: 1, [name]: new Headers() }, []), machine, item).isLost).toBe(isLost);
+  ['reads', 'res', true],
+  ['takesAll', 'res', true],
+  ['readsId', 'id', true],
+  ['readsId', 'res', false],
+  ['picksId', 'res', false],
+])('with done %s, the loss of a result whose property %s lacks its data is %s', (done, name, isLost) => {
+  const item = { id: 'a', name: 'read', args: [], createdAtMs: 0, failures: 0, done };
+  expect(resultForDone(storedResultOf({ [name]: new Headers() }, []), machine, item).isLost).toBe(isLost);
 });

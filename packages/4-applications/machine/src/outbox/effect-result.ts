@@ -11,7 +11,7 @@ import { NO_KEY } from '@flotilla/protocol/internal';
 import { versionsOf } from '../define-machine.js';
 import type { AnyMachine } from '../machine-types.js';
 import { failureOf, fieldOf } from '../instance/failure.js';
-import { readsArgument } from '../instance/parameters.js';
+import { mayReadProperty, readsArgument } from '../instance/parameters.js';
 
 /** Up to this size, a result is stored even if its `done` does not read it, as a later release may (bytes). */
 const UNREAD_BYTES_MAX = 128 * 1_024;
@@ -86,12 +86,12 @@ export function needsResult(machine: AnyMachine, item: StoredOutboxItem): boolea
 }
 
 /**
- * Leaves out a result of which `done` names a property that lacks its data. A large result that no `done` reads would
+ * Leaves out a result of which `done` may read a property that lacks its data. A large result that no `done` reads would
  * only burden the log and the memory of all replicas.
  */
 export function resultForDone(stored: StoredResult, machine: AnyMachine, item: StoredOutboxItem): StoredResult {
   if (stored.isLost) return stored;
-  const named = stored.emptied?.find((name) => someDoneReads(machine, item, (text) => text.includes(name)));
+  const named = stored.emptied?.find((name) => someDoneReads(machine, item, (text) => mayReadProperty(text, 1, name)));
   if (named !== undefined) return lostResultOf(new TypeError(`the data of ${shown(named)} is not in its fields`));
   if (stored.bytes <= UNREAD_BYTES_MAX || someDoneReads(machine, item, () => true)) return stored;
   return { isLost: true, code: 'LimitExceeded', reason: `takes ${stored.bytes} bytes, and is never read` };
@@ -144,6 +144,8 @@ function plainCopyOf(root: unknown): unknown {
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);
+    // It would become an object with numbers as its keys.
+    if (ArrayBuffer.isView(value)) throw new TypeError('it has a typed array; return Array.from(it)');
     const fields = Object.keys(value).map((name) => [copy(name), copy(fieldOf(value, name))]);
     return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
   }
@@ -156,9 +158,9 @@ function isCopiedByFields(value: unknown): value is object {
   return typeof value === 'object' && kindOf(value) === 'other' && !isError(value) && !fieldOf(value, 'toJSON');
 }
 
-/** Whether such a copy would be empty, as that of a `Response`, or of another type. */
+/** Whether such a copy would be empty, as that of a `Response`. */
 function hidesData(value: unknown): boolean {
-  return isCopiedByFields(value) && (ArrayBuffer.isView(value) || Object.keys(value).length === 0);
+  return isCopiedByFields(value) && Object.keys(value).length === 0;
 }
 
 /** Whether its class has getters, which such a copy would lack. */

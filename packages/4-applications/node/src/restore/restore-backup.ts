@@ -65,7 +65,7 @@ export interface Restored {
   readonly content: BackupContent;
   /** As in the backup, also if the effects were dropped. */
   readonly waiting: WaitingCounts;
-  /** Whether this restore keeps effects from starting until somebody resumes them. */
+  /** Whether effects wait until somebody resumes them. They also do if they were paused in the backup. */
   readonly pausesEffects: boolean;
   readonly servers: readonly RestoredServer[];
   /** The clock is before the backup's time or revisions, so revisions may be below those of an earlier restore. */
@@ -127,10 +127,10 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
   const origin = typeof options.source === 'string' ? [] : [originPair(options.source.origin)];
-  const pausesEffects = work.hasInstances && options.replacesCluster !== true;
+  const isCopy = work.hasInstances && options.replacesCluster !== true;
   const written = withAddedPairs(parts('writing'), (group) => [
     ...(group === GROUP_OF_KEYS ? origin : []),
-    ...(pausesEffects ? restoreMarks(head.vshards, group) : []),
+    ...(isCopy ? restoreMarks(head.vshards, group) : []),
   ]);
   const clusterId = await restoreCluster({
     ...(first as NonNullable<typeof first>),
@@ -152,7 +152,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
-  return { clusterId, content, waiting: work.counts, pausesEffects, servers, isClockBehind };
+  return { clusterId, content, waiting: work.counts, pausesEffects: isCopy || work.hasCopies, servers, isClockBehind };
 }
 
 /** A lacking tenant would begin anew, and give out its first invoice number again. */

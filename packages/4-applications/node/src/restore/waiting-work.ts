@@ -1,7 +1,7 @@
 // The effects and messages of instances and tenants that wait in a backup.
 import { sum } from '@flotilla/bytes/internal';
 import type { BackupParts } from '@flotilla/kv/internal/backup';
-import { RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
+import { COPY_MARKS, RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
 import { AWAITED_PREFIX, decodeOutboxItem, MAILBOX, OUTBOX_PREFIX } from '@flotilla/machine-format/internal';
 import { EFFECT_PREFIX } from '@flotilla/machine/internal';
 
@@ -13,10 +13,12 @@ class GroupWork {
   effects = 0;
   messages = 0;
   hasInstances = false;
+  hasCopies = false;
   readonly effectIds = new Set<string | undefined>();
 
   add({ key, value }: StoredPair): void {
     this.hasInstances ||= isMachineKey(key);
+    this.hasCopies ||= isMachineKey(key) && toOneByteString(key).includes(COPY_MARKS);
     const suffix = suffixOf(key);
     if (suffix.startsWith(EFFECT_PREFIX)) {
       this.effects++;
@@ -46,6 +48,11 @@ export class WaitingWork {
   /** Whether the backup has any instance or tenant, or work that one has left. */
   get hasInstances(): boolean {
     return [...this.#groups.values()].some(({ hasInstances }) => hasInstances);
+  }
+
+  /** Whether effects were paused when the backup was made. */
+  get hasCopies(): boolean {
+    return [...this.#groups.values()].some(({ hasCopies }) => hasCopies);
   }
 
   /** Passes the parts on. */

@@ -3,9 +3,10 @@ import type { CallerParts } from '@flotilla/client/internal/machine';
 import { checkSize } from '@flotilla/errors/internal';
 import type { RestoreReport } from '@flotilla/machine';
 import { decodeSavedWork, encodeKeys, restoreReportOf, SAVED_WORK_BYTES_MAX } from '@flotilla/machine/internal';
+import { importMarkOf } from '@flotilla/protocol/internal';
 import type { ExtractedTenant } from '../backup/tenant-in-backup.js';
 import { tenantName } from '../format/tenant-errors.js';
-import { databaseOf } from '../format/tenant-record.js';
+import { databaseOf, headOfTenant } from '../format/tenant-record.js';
 import { restoreTenant, type SourceFile } from './admin-requests.js';
 
 interface Source extends ExtractedTenant {
@@ -18,12 +19,20 @@ interface Source extends ExtractedTenant {
 export async function restoreFromBackup(
   parts: CallerParts,
   key: string,
-  { file, keys, backupAtMs, isTrialCopy }: Source,
+  { file, keys, backupAtMs, clusterId, isTrialCopy }: Source,
   options: InstanceOptions,
 ): Promise<{ readonly report: RestoreReport; readonly warning: string | undefined }> {
   const work = encodeKeys(isTrialCopy ? [] : keys);
   checkSize('the timers and effects of a tenant in a backup', work.length, SAVED_WORK_BYTES_MAX);
   const saved = decodeSavedWork(work);
+  // Its original may still run, and order the same effects.
+  if (clusterId !== parts.clusterId()) {
+    const { signal, timeoutMs } = options;
+    await parts.client.put(importMarkOf(headOfTenant(key)), '', {
+      ...(signal && { signal }),
+      ...(timeoutMs && { timeoutMs }),
+    });
+  }
   const report = restoreReportOf(saved, await restoreTenant(parts, key, { file, work }, options), backupAtMs);
   return { report, warning: warningAbout(key, report) };
 }

@@ -19,6 +19,8 @@ export interface PageTarget {
 export interface ExtractedTenant {
   /** When the backup was begun, in ms since 1970. */
   readonly backupAtMs: number;
+  /** The cluster of which it is a backup. */
+  readonly clusterId: string;
   /** Its timers and its mailbox. */
   readonly keys: readonly Put[];
   readonly record: TenantRecord;
@@ -81,7 +83,7 @@ export async function* extractTenants(
     if (found.kind === 'discard') continue;
     const { key, version, tenant } = found;
     if (version !== contents.tenants.get(key)?.version || !left.delete(key)) continue;
-    yield { key, tenant: tenant && { ...tenant, backupAtMs: contents.head.time } };
+    yield { key, tenant: tenant && { ...tenant, backupAtMs: contents.head.time, clusterId: contents.head.clusterId } };
     if (left.size === 0) return;
   }
 }
@@ -93,7 +95,7 @@ async function* foundTenants(
 ): AsyncGenerator<FoundTenant | Discard, void, undefined> {
   const wanted = new Set(keys);
   const work = new WorkOfTenants(keys);
-  let [backupAtMs, group] = [0, 0];
+  let [backupAtMs, clusterId, group] = [0, '', 0];
   let open: { readonly key: string; readonly target: PageTarget; readonly checksums: PageChecksums } | undefined;
   for await (const part of parts) {
     if (part.kind === 'pairs') {
@@ -101,7 +103,7 @@ async function* foundTenants(
       continue;
     }
     if (part.kind !== 'tenant') {
-      if (part.kind === 'head') backupAtMs = part.head.time;
+      if (part.kind === 'head') ({ time: backupAtMs, clusterId } = part.head);
       else ({ group } = part);
       work.clear();
       yield { kind: 'discard', group: part.kind === 'group' ? group : undefined };
@@ -117,7 +119,7 @@ async function* foundTenants(
       const [{ key, target, checksums }, record] = [open, decodeRecord(block.record)];
       await target.resize(record.pages * PAGE_BYTES);
       const tenant =
-        checksums.sum(record.pages) === record.sum ? { backupAtMs, keys: work.of(key), record } : undefined;
+        checksums.sum(record.pages) === record.sum ? { backupAtMs, clusterId, keys: work.of(key), record } : undefined;
       yield { kind: 'tenant', key, group, version: record.version, tenant };
     } else if (block.kind === 'damaged' && wanted.has(block.key)) {
       yield { kind: 'tenant', key: block.key, group, version: undefined, tenant: undefined };

@@ -41,7 +41,7 @@ export function specifiersIn(tokens: Iterable<SourceToken>): Specifiers {
     const isJoined = start !== undefined && text === '+';
     found.isComputed ||= isJoined || (isInCall && type !== tokTypes.string);
     found.hasComputedPath ||= RELATIVE.test(isJoined ? String(start) : start === '`' ? String(value) : '');
-    start = isInCall ? String(value ?? text) : undefined;
+    start = isInCall ? (typeof value === 'string' ? value : text) : undefined;
     if (type === tokTypes.string) {
       if (before === 'from') found[namesOnlyTypes(clause.slice(0, -1)) ? 'types' : 'values'].add(String(value));
       else if (before === 'import') found.values.add(String(value));

@@ -86,8 +86,8 @@ export function needsResult(machine: AnyMachine, item: StoredOutboxItem): boolea
 }
 
 /**
- * Leaves out a result of which `done` may read a property that lacks its data. A large result that no `done` reads would
- * only burden the log and the memory of all replicas.
+ * Leaves out a result of which `done` may read a property that lacks its data. A large result that no `done` reads
+ * would only burden the log and the memory of all replicas.
  */
 export function resultForDone(stored: StoredResult, machine: AnyMachine, item: StoredOutboxItem): StoredResult {
   if (stored.isLost) return stored;

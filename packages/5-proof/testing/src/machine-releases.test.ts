@@ -4,6 +4,7 @@ import { defineMachine, type Instances, type Machine } from '@flotilla/machine';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import { allOf } from '../test/machine-scene.js';
 import { LocalCluster } from './local-cluster.js';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `team${at}`);
@@ -116,3 +117,22 @@ test('a machine can be added, be retired, be renamed while it is empty, and take
       1, 19,
     ]);
   }));
+
+test('a timer of a release that was taken back is set aside if its command is missing', () => {
+  const planning = defineMachine({
+    initial: () => ({ last: 0 }),
+    commands: {
+      next(): void {
+        this.schedule(this.now + 3_000, 'add', { count: 2 });
+      },
+      add: (state, { count }: { count: number }) => (state.last += count),
+    },
+  });
+  return play({ nodes: 1, machines: { invoice: counterWith('next') } }, async (cluster, pause) => {
+    await cluster.restart('n1', { machines: { invoice: planning as never } });
+    await cluster.machine('invoice').of('a').next();
+    await cluster.restart('n1', { machines: { invoice: counterWith('next') } });
+    for (let round = 0; round < 5; round++) await pause();
+    expect(await allOf(cluster.machine('invoice').listWork())).toMatchObject([{ state: 'failed', awaitsCode: true }]);
+  });
+});

@@ -18,6 +18,7 @@ test('a short cursor has the same positions', async () => {
     fc.property(revisions, fc.constantFrom(1, 1, 3), (each, step) => {
       expect(decodeCursor(encodeShortCursor(cursorOf(each, step)), 7)).toEqual(cursorOf(each, step));
     }),
+    { examples: [[[1, Number.MAX_SAFE_INTEGER - 21], 1]] },
   );
 });
 

@@ -43,8 +43,8 @@ function bitsOf(positions: readonly GroupPosition[], order: number, hasGaps: boo
 export function writePackedPositions(writer: ByteWriter, positions: readonly GroupPosition[]): void {
   const hasGaps = positions.some(({ group }, at) => group !== at + 1);
   const sizes = positions.map(({ revision }, at) => Math.abs(revision - (positions[at - 1]?.revision ?? revision)));
-  // The best order is near the logarithm of a typical size.
-  const order = Math.floor(Math.log2(1 + (sizes.sort((a, b) => a - b)[sizes.length >> 1] ?? 0)));
+  // The best order is near the logarithm of a typical size. Above 52, the sums in `code` would be rounded.
+  const order = Math.min(52, Math.floor(Math.log2(1 + (sizes.sort((a, b) => a - b)[sizes.length >> 1] ?? 0))));
   const bits = bitsOf(positions, order, hasGaps);
   writer.varint(positions.length);
   writer.u8(hasGaps ? order : order | NO_GAPS);

@@ -114,8 +114,7 @@ function wouldBeRounded(key: Uint8Array, problem: string, number: string): Floti
 
 /** For an update that cannot keep the stored fields which its schema lacks. */
 export function wouldLoseFields(key: BytesLike): FlotillaError<'InvalidValue'> {
-  const message =
-    'a changed part has stored fields that the schema lacks. Add them to the schema, or let it pass unknown fields';
+  const message = 'a changed part has stored fields that the schema lacks. Let it pass unknown fields';
   return invalidValue(key, 'was not written', [{ message }]);
 }
 

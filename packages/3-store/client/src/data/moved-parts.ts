@@ -3,19 +3,9 @@ import { isRecord } from '@flotilla/errors/internal';
 
 /** The shapes of the objects that `after` has in a place where `before` has no equal one. Lists ignore positions. */
 export function addedObjects(before: unknown, after: unknown): ReadonlySet<string> {
-  const counts = new Map<string, number>();
-  for (const [path, object] of objectsIn(before)) {
-    const key = keyOf(path, object);
-    counts.set(key, (counts.get(key) ?? 0) + 1);
-  }
-  const added = new Set<string>();
-  for (const [path, object] of objectsIn(after)) {
-    const key = keyOf(path, object);
-    const count = counts.get(key) ?? 0;
-    counts.set(key, count - 1);
-    if (count <= 0 && path !== '') added.add(shapeOf(object));
-  }
-  return added;
+  const earlier = Map.groupBy(objectsIn(before), keyOf);
+  const added = [...objectsIn(after)].filter((found) => found[0] !== '' && !earlier.get(keyOf(found))?.pop());
+  return new Set(added.map(([, object]) => shapeOf(object)));
 }
 
 export function mayHaveMoved(part: unknown, added: ReadonlySet<string>): boolean {
@@ -29,7 +19,7 @@ function* objectsIn(value: unknown, path: string = ''): Generator<readonly [stri
 }
 
 /** Nested objects have keys of their own. */
-function keyOf(path: string, object: object): string {
+function keyOf([path, object]: readonly [string, object]): string {
   return JSON.stringify([path, Object.entries(object).filter(([, part]) => typeof part !== 'object')]);
 }
 

@@ -158,11 +158,7 @@ function isRefusal(error: unknown): error is FlotillaError {
 /** The lines themselves may be allowed. But without its hold, an instance could lose messages and timers. */
 function holdRefused(cause: FlotillaError): FlotillaError {
   const { code, details } = cause;
-  const advice =
-    code === 'QuotaExceeded'
-      ? 'Free space, or import fewer instances in a call'
-      : 'A token needs the prefix _machine/NAME/, and enough writeBytes';
-  const message = `an instance cannot be held during its import: ${reasonOf(cause)}. ${advice}`;
+  const message = `an instance cannot be held during its import: ${reasonOf(cause)}`;
   return new FlotillaError(code, { message, details, cause });
 }
 

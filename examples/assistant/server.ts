@@ -47,6 +47,8 @@ const member = await replicate({
 // The folder has secrets. The rule is written here, since npm leaves a .gitignore out of a package.
 await writeFile('data/.gitignore', '*\n');
 
+// On a busy computer, a new cluster takes longer to form than a call waits.
+await member.ready();
 const allAccounts = member.machine('accounts').of('all');
 const tokenKey = JSON.parse(
   await allAccounts.agreeOnSecret('token key', JSON.stringify(await createTokenKey())),

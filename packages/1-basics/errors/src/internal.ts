@@ -27,6 +27,7 @@ export {
 export type { DetailKind } from './error-codes.js';
 export { assertNever, InvariantViolation, maybe } from './flotilla-error.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
+export { checkNoneUnset, type GuardedOptions, unsetOption } from './unset-options.js';
 export {
   decodeError,
   ENCODED_ERROR_BYTES_MAX,

@@ -95,7 +95,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
       certify('node', 'page', '--ca', at('ca'), '--name', 'page'),
       certify('node', 'far-page', '--ca', at('ca'), '--name', 'far page'),
       certify('node', 'foreign', '--ca', at('other-ca'), '--name', 'foreign'),
-      certify('client', 'person', '--ca', at('ca')),
+      certify('client', 'person', '--ca', at('ca'), '--role', 'admin'),
     ]);
     hashes = await Promise.all(numbers.map((number) => hashOf(`server-${number}`)));
     servers = await Fleet.start(join(folder.path, 'cluster'), {

@@ -46,7 +46,16 @@ describe('flotilla cert', () => {
   test('overwrites no file unless asked to, and explains invalid input', async () => {
     const made = await certificates.client('c');
     const before = await readFile(made.tlsKey, 'utf8');
-    const again = ['cert', 'client', '--ca', certificates.authority, '--out', join(certificates.folder, 'c')];
+    const again = [
+      'cert',
+      'client',
+      '--role',
+      'admin',
+      '--ca',
+      certificates.authority,
+      '--out',
+      join(certificates.folder, 'c'),
+    ];
     const refused = await run(again);
     expect(refused).toMatchObject({ code: 2, stdout: '' });
     expect(refused.stderr).toMatch(/cert\.pem exists; nothing was written/);
@@ -59,7 +68,12 @@ describe('flotilla cert', () => {
       [['node', '--ca', certificates.authority, '--host', 'node.flotilla', ...out], /is not a valid host/],
       [['node', '--ca', certificates.authority, '--browser', '--days', '14', ...out], /13 days/],
       [['node', '--ca', certificates.authority, '--days', '36500', ...out], /outlive its authority/],
-      [['client', '--ca', certificates.authority, '--name', 'node.flotilla', ...out], /is not a valid name/],
+      [['client', '--ca', certificates.authority, ...out], /--role/],
+      [['node', '--ca', certificates.authority, '--node-id', '', ...out], /--node-id/],
+      [
+        ['client', '--role', 'admin', '--ca', certificates.authority, '--name', 'node.flotilla', ...out],
+        /is not a valid name/,
+      ],
       [['renew', made.tlsKey, '--ca', certificates.authority], /holds no certificate/],
       [['show', join(certificates.folder, 'none')], /cannot be read/],
       [['node', '--ca', certificates.authority], /--out/],
@@ -171,7 +185,7 @@ describe('identities in a cluster with mutual TLS', () => {
     });
 
     test('a role limits a certificate; once revoked it is cut off and refused, also after a renewal', async () => {
-      const files = await certificates.client(`${scheme.slice(0, -1)}-reader`, ['--role', 'read-only']);
+      const files = await certificates.client(`${scheme.slice(0, -1)}-reader`, 'read-only');
       const endpoints = servers.list.map(({ listen }) => listen.replace('wss:', scheme));
       await using reader = await connect(endpoints, { tls: await tlsOf(files) });
       await expect(reader.client.put('role', '1')).rejects.toThrow('PermissionDenied');

@@ -48,8 +48,8 @@ export class Certificates {
     return await this.#leaf('node', name, ['--host', '127.0.0.1', ...bound, ...more]);
   }
 
-  async client(name: string, more: readonly string[] = []): Promise<TlsSettings> {
-    return await this.#leaf('client', name, ['--name', name, ...more]);
+  async client(name: string, role: 'admin' | 'client' | 'read-only' = 'admin'): Promise<TlsSettings> {
+    return await this.#leaf('client', name, ['--name', name, '--role', role]);
   }
 
   async #leaf(kind: 'node' | 'client', name: string, args: readonly string[]): Promise<TlsSettings> {

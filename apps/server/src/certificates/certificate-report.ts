@@ -22,7 +22,8 @@ const ROLES = {
 /** Formats a certificate with one field per line. */
 export function certificateText(facts: CertificateFacts, nowMs: number): string {
   const { role, nodeIds } = facts;
-  const bound = nodeIds.length === 0 ? '' : `, bound to node ${nodeIds.join(', ')}`;
+  const unbound = role === 'node' ? ', can join under any id' : '';
+  const bound = nodeIds.length === 0 ? unbound : `, bound to node ${nodeIds.join(', ')}`;
   const unlessSpiffe = facts.spiffeId === undefined ? '' : ', unless the servers have SPIFFE settings';
   const lines: readonly (readonly [string, string])[] = [
     ['certificate', `${facts.commonName} (${role === 'other' ? 'of no role in a cluster' : role}${bound})`],

@@ -1,4 +1,5 @@
 import { basename, join } from 'node:path';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { certificateFacts, certificateHosts, readCertificates } from '@flotilla/node/internal';
 import type { Authority, LeafRequest } from '@flotilla/node/internal/issue';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -77,7 +78,7 @@ function certAuthorityCommand(): Command {
 function certNodeCommand(): Command {
   return addLeafOptions(new Command('node'))
     .description('create a certificate for a node')
-    .option('--node-id <id>', 'bind it to the node with this id', wholeNumber(1))
+    .option('--node-id <id>', 'bind it to the node with this id (default: it can join as any new node)', wholeNumber(1))
     .option('--host <name|ip...>', 'names and IP addresses by which wss: addresses reach the node')
     .option('--name <text>', 'display name (default: the id, or the first host)')
     .option('--browser', 'limit the validity to 13 days, so that browsers accept it by its hash')
@@ -99,13 +100,14 @@ function certClientCommand(): Command {
   return addLeafOptions(new Command('client'))
     .description('create a certificate for an application or a person; it cannot act as a node')
     .option('--name <text>', 'who it is for', 'client')
-    .addOption(new Option('--role <role>', 'what it may do (default: admin)').choices(CLIENT_ROLES))
+    .addOption(new Option('--role <role>', 'what it may do; required').choices(CLIENT_ROLES))
     .action(async ({ role, ...options }: LeafOptions & { readonly role?: (typeof CLIENT_ROLES)[number] }) => {
+      if (role === undefined) {
+        const roles =
+          '--role client for an application, --role read-only for a reader, or --role admin for an operator';
+        throw invalidArgument('role', `a certificate needs a role. Give ${roles}`);
+      }
       await issueLeaf(options, { role: 'client', clientRole: role, name: options.name ?? '', days: options.days });
-      if (role === undefined && options.json !== true)
-        line(
-          'This certificate can administer the cluster. For an application, give --role client or --role read-only.',
-        );
     });
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { certificateClaims, isReservedName, nodeCertificateName } from './certificate-names.js';
+import { certificateClaims, certificateRole, isReservedName, nodeCertificateName } from './certificate-names.js';
 
 describe('what the names of a certificate claim', () => {
   test.each<[string, readonly string[], ReturnType<typeof certificateClaims>]>([
@@ -27,4 +27,18 @@ describe('what the names of a certificate claim', () => {
     expect(['flotilla', 'x.flotilla', 'X.FLOTILLA.'].map(isReservedName)).toEqual([true, true, true]);
     expect(['flotilla.example', 'notflotilla'].map(isReservedName)).toEqual([false, false]);
   });
+});
+
+test.each<[readonly string[], ReturnType<typeof certificateRole>]>([
+  [[], undefined],
+  [['billing.example'], undefined],
+  [['billing.flotilla', '*.flotilla'], undefined],
+  [['ann', 'Client.Flotilla.'], 'admin'],
+  [['node.flotilla'], 'admin'],
+  [['node-3.node.flotilla'], 'admin'],
+  [['client.flotilla', 'client.role.flotilla'], 'client'],
+  [['client.role.flotilla', 'read-only.role.flotilla'], 'read-only'],
+  [['node.flotilla', 'later.role.flotilla'], 'read-only'],
+])('a certificate with the names %j has the role %s', (names, role) => {
+  expect(certificateRole(names)).toBe(role);
 });

@@ -27,7 +27,7 @@ import type { Charge, Count, SubjectMeter } from './subject-meter.js';
 import { claimSessions, sessionPrefixOf } from './subject-sessions.js';
 import { TokenGate } from './token-gate.js';
 
-/** A client without a certificate must present a token within this time, in ms. */
+/** A client without a role must present a token within this time, in ms. */
 const ANONYMOUS_MS = 5_000;
 
 /** A read that the gate has decoded is not decoded again. */
@@ -85,7 +85,7 @@ export class ConnectionGate {
     this.#address = remote.address;
     this.#connection = connection;
     this.#rights = rightsBeforeToken(remote);
-    if (remote.anonymous !== true) return;
+    if (this.#rights.role !== 'anonymous') return;
     const timer = access.runtime.setTimer(ANONYMOUS_MS, () => this.#shutOut(unauthorized('no token was presented')));
     this.#stopWaiting = () => timer.cancel();
   }
@@ -370,7 +370,8 @@ export class ConnectionGate {
 }
 
 export function rightsBeforeToken({ anonymous, tls }: RemoteIdentity): Rights {
-  return { role: anonymous === true ? 'anonymous' : certificateRole(tls?.names ?? []) };
+  if (tls !== undefined) return { role: certificateRole(tls.names) ?? 'anonymous' };
+  return { role: anonymous === true ? 'anonymous' : 'admin' };
 }
 
 /** Whether a client may read the map by its connection alone. */

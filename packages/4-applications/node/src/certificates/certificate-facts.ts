@@ -15,7 +15,7 @@ export type CertificateRole = 'authority' | 'node' | 'client' | 'other';
 /** The parsed contents of a certificate. */
 export interface CertificateFacts {
   readonly role: CertificateRole;
-  /** What it may do as a client; undefined for an authority. */
+  /** What it may do as a client; undefined for an authority, and if it names no role. */
   readonly clientRole: ClientRole | undefined;
   readonly claims: CertificateClaims;
   /** The node ids it is bound to, ascending. Empty if it is not bound. */

@@ -139,7 +139,7 @@ describe('a leaf', () => {
 
   test('for a client works as TLS client, but not as server', async () => {
     const ofNode = { ca: made.cert, ...(await createLeaf(authority, node, now)) };
-    const ann = await createLeaf(authority, { role: 'client', name: 'ann', days: undefined }, now);
+    const ann = await createLeaf(authority, { role: 'client', clientRole: 'admin', name: 'ann', days: undefined }, now);
     expect(factsOf(ann.cert)).toMatchObject({ role: 'client', nodeIds: [], names: ['client.flotilla'] });
     const ofClient = { ca: made.cert, ...ann };
     expect(await connects(ofNode, ofClient)).toBe('none');
@@ -171,7 +171,10 @@ describe('a leaf', () => {
     const reserved = ['node.flotilla', 'Node-1.Node.Flotilla', 'x.flotilla'];
     const unclear = ['', ' ', 'a\nb', 'x'.repeat(65), 'a, CN=node.flotilla', 'a"q"', 'a+O=b', 'a\\b', '#0403', '<a>'];
     for (const name of [...reserved, ...unclear]) {
-      await expect(createLeaf(authority, { role: 'client', name, days: 1 }, now), name).rejects.toMatchObject({
+      await expect(
+        createLeaf(authority, { role: 'client', clientRole: 'admin', name, days: 1 }, now),
+        name,
+      ).rejects.toMatchObject({
         code: 'InvalidArgument',
       });
     }
@@ -179,7 +182,7 @@ describe('a leaf', () => {
 
   test('keeps Unicode and punctuation in its common name', async () => {
     const name = "Jürgen 李 O'Neill (ops): a_b-c/d@e.f";
-    const { cert } = await createLeaf(authority, { role: 'client', name, days: 1 }, now);
+    const { cert } = await createLeaf(authority, { role: 'client', clientRole: 'admin', name, days: 1 }, now);
     expect(certificateFacts(new X509Certificate(cert)).claims).toEqual({ kind: 'other' });
     expect(new X509Certificate(cert).toLegacyObject().subject).toEqual({ CN: name });
   });
@@ -187,7 +190,7 @@ describe('a leaf', () => {
 
 describe('a renewal', () => {
   test('keeps key, names and role, and starts a new validity period', async () => {
-    for (const request of [node, { role: 'client', name: 'ann', days: 5 } as const]) {
+    for (const request of [node, { role: 'client', clientRole: 'admin', name: 'ann', days: 5 } as const]) {
       const leaf = await createLeaf(authority, request, now - 4 * DAY_MS);
       const before = factsOf(leaf.cert);
       const after = factsOf(await renewCertificate(authority, leaf.cert, { days: 7 }, now));
@@ -229,7 +232,7 @@ describe('a renewal', () => {
     await expect(renewCertificate(authority, bound.cert, changes, now)).rejects.toEqual(
       code(expect.stringContaining('bound to node 3')),
     );
-    const ann = await createLeaf(authority, { role: 'client', name: 'ann', days: 1 }, now);
+    const ann = await createLeaf(authority, { role: 'client', clientRole: 'admin', name: 'ann', days: 1 }, now);
     await expect(renewCertificate(authority, ann.cert, changes, now)).rejects.toEqual(
       code(expect.stringContaining('only node certificates')),
     );
@@ -250,7 +253,7 @@ describe.runIf(hasOpenssl)('OpenSSL in strict mode', () => {
       const ofNode = await write('node.pem', (await createLeaf(authority, node, now)).cert);
       const ofClient = await write(
         'client.pem',
-        (await createLeaf(authority, { role: 'client', name: 'ann', days: 1 }, now)).cert,
+        (await createLeaf(authority, { role: 'client', clientRole: 'admin', name: 'ann', days: 1 }, now)).cert,
       );
       const verify = (purpose: string, file: string): number | null =>
         spawnSync('openssl', ['verify', '-x509_strict', '-CAfile', ca, '-purpose', purpose, file]).status;

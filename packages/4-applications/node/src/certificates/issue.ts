@@ -61,8 +61,7 @@ export type LeafRequest =
   | {
       readonly role: 'client';
       readonly name: string;
-      /** Default admin. */
-      readonly clientRole?: CertificateRole | undefined;
+      readonly clientRole: CertificateRole;
       readonly days: number | undefined;
     };
 
@@ -91,7 +90,7 @@ export async function createLeaf(
   const keys = await newKeys();
   const names =
     request.role === 'client'
-      ? clientNames(request.clientRole ?? 'admin')
+      ? clientNames(request.clientRole)
       : [
           dns(NODE_CERTIFICATE_NAME),
           ...(request.nodeId === undefined ? [] : [dns(nodeCertificateName(request.nodeId))]),

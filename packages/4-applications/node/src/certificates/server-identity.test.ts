@@ -39,7 +39,14 @@ beforeAll(async () => {
   authority = await openAuthority(made.cert, made.key);
   leaf = await createLeaf(authority, request, now);
   const other = await makeCertificate({ commonName: 'other rules', authority: true });
-  foreign = { ...(await makeCertificate({ commonName: 'db-1', ipv4: [127, 0, 0, 1], issuer: other })) };
+  foreign = {
+    ...(await makeCertificate({
+      commonName: 'db-1',
+      dnsNames: ['node-3.node.flotilla'],
+      ipv4: [127, 0, 0, 1],
+      issuer: other,
+    })),
+  };
   foreignAuthority = other.cert;
 });
 
@@ -65,7 +72,7 @@ describe('at startup, the certificate of a server', () => {
 
   test('is refused if it belongs to another node, a client or an authority', async () => {
     expect(verdict(texts(), 4)).toMatch(/tlsCert: "the node" is the certificate of node 3, and this is node 4/);
-    const ann = await createLeaf(authority, { role: 'client', name: 'ann', days: 1 }, now);
+    const ann = await createLeaf(authority, { role: 'client', clientRole: 'admin', name: 'ann', days: 1 }, now);
     expect(verdict(texts(ann))).toMatch(/tlsCert: "ann" is the certificate of a client: .*flotilla cert node/);
     expect(verdict(texts(made))).toMatch(/tlsCert: "the authority" is the certificate of an authority/);
   });
@@ -129,9 +136,21 @@ describe('at startup, the certificate of a server', () => {
     expect(verdict(texts({ ca: root.cert, cert: leaf.cert + made.cert }))).toMatch(/not in tlsCa \("root"\)/);
   });
 
-  test('may be self-signed if it is trusted itself, but cannot sign for others', async () => {
+  test('is refused if it names no role', async () => {
     const own = await makeCertificate({ commonName: 'db-1', ipv4: [127, 0, 0, 1] });
-    const other = await makeCertificate({ commonName: 'db-2', ipv4: [127, 0, 0, 1], issuer: own });
+    expect(() => validateIdentity({ ...own, ca: own.cert }, { nowMs: now, nodeId: undefined })).toThrow(
+      expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key: 'tlsCert' }) }),
+    );
+  });
+
+  test('may be self-signed if it is trusted itself, but cannot sign for others', async () => {
+    const own = await makeCertificate({ commonName: 'db-1', dnsNames: ['node.flotilla'], ipv4: [127, 0, 0, 1] });
+    const other = await makeCertificate({
+      commonName: 'db-2',
+      dnsNames: ['node.flotilla'],
+      ipv4: [127, 0, 0, 1],
+      issuer: own,
+    });
     expect(verdict({ ...own, ca: own.cert })).toBe('good');
     expect(verdict({ ...own, ca: made.cert })).toMatch(/not in tlsCa/);
     expect(verdict({ ...other, ca: own.cert })).toMatch(/tlsCa: "db-1" is not the certificate of an authority/);

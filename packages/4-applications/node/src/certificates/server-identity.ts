@@ -131,6 +131,7 @@ function validateRole(facts: CertificateFacts, { nodeId, addresses = [] }: Ident
   if (role === 'authority') {
     throw invalidConfig('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), not of a node`);
   }
+  if (facts.clientRole === undefined) throw lacksRole(facts);
   if (claims.kind === 'other') {
     throw invalidConfig(
       'tlsCert',
@@ -149,6 +150,14 @@ function validateRole(facts: CertificateFacts, { nodeId, addresses = [] }: Ident
     'tlsCert',
     `"${commonName}" is the certificate of node ${nodeIds.join(', ')}, and this is node ${nodeId}`,
   );
+}
+
+function lacksRole({ commonName, spiffeId }: CertificateFacts): Error {
+  const advice =
+    spiffeId === undefined
+      ? `Renew it with the same key and the DNS name ${NODE_CERTIFICATE_NAME}`
+      : 'To let its SPIFFE id decide, set spiffeMembers (--spiffe-members)';
+  return invalidConfig('tlsCert', `"${commonName}" names no role, so other servers would refuse it. ${advice}`);
 }
 
 function validateDates(

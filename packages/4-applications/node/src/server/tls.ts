@@ -113,7 +113,7 @@ export function startCertificateReloader(
   if (spiffe === undefined && spiffeId !== undefined) {
     logger.warn('certificate.spiffe_id_ignored', {
       spiffeId,
-      note: 'every certificate of this authority can administer the cluster; set spiffeMembers (--spiffe-members)',
+      note: 'SPIFFE ids give no rights, and a new key must be pinned, unless you set spiffeMembers (--spiffe-members)',
     });
   }
   const hosts = spiffe === undefined ? hostsNotNamed(identity.certificate, node.addresses) : [];

@@ -19,7 +19,7 @@ async function leaf(id: string | undefined, deviations?: Deviations): Promise<Ui
   return new X509Certificate((await authority.issue(id, deviations)).cert).raw;
 }
 
-async function roleOf(id: string | undefined, deviations?: Deviations): Promise<string> {
+async function roleOf(id: string | undefined, deviations?: Deviations): Promise<string | undefined> {
   const { names } = policy.identify(await leaf(id, deviations), 'accepted');
   return certificateClaims(names).kind === 'node' ? 'member' : certificateRole(names);
 }

@@ -129,7 +129,13 @@ describe('the certificate of a peer', () => {
   test.each<[string, readonly string[], Partial<Hello>, RegExp]>([
     ['a node whose certificate names no id', ['node.flotilla'], {}, /^accepted$/],
     ['a node whose certificate names it', ['node.flotilla', 'node-2.node.flotilla'], {}, /^accepted$/],
-    ['a node whose certificate has no Flotilla names', ['db-1.example'], {}, /^accepted$/],
+    ['a node whose certificate has no Flotilla names', ['db-1.example'], {}, /^Unauthorized/],
+    [
+      'a joiner whose certificate has no Flotilla names',
+      ['db-1.example'],
+      { clusterId: undefined, nodeId: 0 },
+      /^Unauth/,
+    ],
     [
       'a node whose certificate names another node',
       ['node-3.node.flotilla'],

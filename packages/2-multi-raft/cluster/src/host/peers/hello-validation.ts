@@ -8,7 +8,12 @@ import {
   unexpectedResponse,
 } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
-import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
+import {
+  certificateClaims,
+  certificateRole,
+  NODE_CERTIFICATE_NAME,
+  type RemoteIdentity,
+} from '@flotilla/transport/internal';
 import { type Hello, isLaterIncarnation, SERVING_LEVEL, understoodLevel } from '@flotilla/wire/internal';
 import { nodeIdCollision, unknownIncarnation, wrongCluster } from '../errors.js';
 
@@ -76,21 +81,40 @@ export function validateMember(
 }
 
 /**
- * Checks that a node does not present a client's or another node's certificate. It applies to every hello, and passes
- * without TLS or if the certificate names no role.
+ * Checks that a node presents a node's certificate, and not that of another node. It applies to every hello, and passes
+ * without TLS.
  *
  * @throws Unauthorized
  */
 export function validateCertificate(hello: Hello, remote: RemoteIdentity): void {
   if (hello.role !== 'peer' || remote.tls === undefined) return;
   const claims = certificateClaims(remote.tls.names);
+  if (claims.kind === 'unnamed') {
+    throw unauthorized(
+      `${remote.address} speaks as a node, and its certificate names no role. If it is a member, renew its ` +
+        `certificate with the same key and the DNS name ${NODE_CERTIFICATE_NAME}`,
+    );
+  }
   if (claims.kind === 'other') {
     throw unauthorized(
       `${remote.address} speaks as a node, and its certificate is not a node's: it names ${remote.tls.spiffeId ?? remote.tls.names.join(', ')}`,
     );
   }
-  if (claims.kind === 'unnamed' || claims.nodeIds.length === 0 || hello.nodeId === 0) return;
+  if (claims.nodeIds.length === 0 || hello.nodeId === 0) return;
   if (!claims.nodeIds.includes(hello.nodeId)) throw otherNode(remote.address, hello.nodeId, claims.nodeIds);
+}
+
+/** Whether a certificate has passed TLS and gives no rights. Its holder needs a token, as a visitor does. */
+export function lacksRole({ tls }: RemoteIdentity): boolean {
+  return tls !== undefined && certificateRole(tls.names) === undefined;
+}
+
+/** Checks that the certificate of a client without a token names a role. @throws Unauthorized */
+export function validateClientRole(remote: RemoteIdentity): void {
+  if (!lacksRole(remote)) return;
+  throw unauthorized(
+    'the certificate of this client names no role, so it has no rights. Issue one with: flotilla cert client --role ROLE',
+  );
 }
 
 /** Checks that a dialler without a certificate is a client, whatever else its hello says. @throws Unauthorized */

@@ -42,6 +42,15 @@ describe('an anonymous dialler', () => {
   });
 });
 
+test('a client whose certificate names no role needs a token, and learns no more than an anonymous one', () => {
+  const client: Hello = { ...decodeHello(handshake.hello(local)), role: 'client', nodeId: 0 };
+  const billing = { ...local, tls: { spkiSha256: new Uint8Array(32), names: ['billing.example'] } };
+  expect(() => handshake.verify(encodeHello(client), billing)).toThrow('Unauthorized');
+  const withToken = encodeHello({ ...client, capabilities: [1, ClientCapability.hasToken] });
+  expect(() => handshake.verify(withToken, billing)).not.toThrow();
+  expect(handshake.hello(billing)).toEqual(handshake.hello(anonymous));
+});
+
 test('a hello carries a greeting only for a client that asks, and only if it fits', () => {
   const own = handshake.hello(local);
   const greetedWith = (bytes: number, capability: number): number | undefined => {

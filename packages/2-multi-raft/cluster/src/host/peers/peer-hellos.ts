@@ -14,10 +14,12 @@ import {
 } from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
+  lacksRole,
   startedElsewhere,
   validateAnonymous,
   validateCertificate,
   validateClient,
+  validateClientRole,
   validateLevel,
   validateMember,
   validatePin,
@@ -54,9 +56,12 @@ export class PeerHellos {
     return this.#handshake(() => ({ ...this.#ownHello(), clusterId: undefined }), validate);
   }
 
-  #handshake(own: () => Hello, validate: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
+  #handshake(
+    own: (remote: RemoteIdentity | undefined) => Hello,
+    validate: (hello: Hello, remote: RemoteIdentity) => void,
+  ): Handshake {
     return {
-      hello: (remote) => encodeHello(remote?.anonymous === true ? forStrangers(own()) : own()),
+      hello: (remote) => encodeHello(own(remote)),
       verify: (bytes, remote) => {
         const closed = this.#options.closed();
         if (closed !== undefined) throw closed;
@@ -77,9 +82,10 @@ export class PeerHellos {
    * members.
    */
   accepting(): Handshake {
-    const own = (): Hello => {
+    const own = (remote: RemoteIdentity | undefined): Hello => {
       const { clusterId, foundingId } = this.#options.identity();
-      return { ...this.#ownHello(), clusterId: clusterId ?? foundingId };
+      const hello = { ...this.#ownHello(), clusterId: clusterId ?? foundingId };
+      return remote !== undefined && (remote.anonymous === true || lacksRole(remote)) ? forStrangers(hello) : hello;
     };
     const handshake = this.#handshake(own, (hello, remote) => {
       if (hello.role === 'client') validateClient(hello, remote, this.#options.identity());
@@ -91,7 +97,9 @@ export class PeerHellos {
       hello: (remote, theirs) => this.#withGreeting(handshake.hello(remote), remote, theirs),
       verify: (theirs, remote) => {
         handshake.verify(theirs, remote);
-        if (decodeHello(theirs).role === 'client') this.#options.checkClient?.(remote, theirs);
+        if (decodeHello(theirs).role !== 'client') return;
+        if (!saysItHasToken(theirs)) this.#reportingRefusal(0, remote.address, () => validateClientRole(remote));
+        this.#options.checkClient?.(remote, theirs);
       },
       isAnonymous: saysItHasToken,
     };

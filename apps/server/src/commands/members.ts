@@ -4,6 +4,7 @@ import { certificateFacts, isSpiffeId, readCertificates } from '@flotilla/node/i
 import { groupList, numberRanges, withLiveness } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { readText } from '../certificates/certificate-files.js';
+import { leftAccessLines } from '../certificates/left-access.js';
 import { clusterCommand, commandGroup, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
@@ -66,20 +67,20 @@ function addCommand(): Command {
 }
 
 function removeCommand(): Command {
-  return clusterCommand('remove', 'move a node’s replicas to other nodes, remove it, and wait until that is done')
+  return clusterCommand(
+    'remove',
+    'move a node’s replicas to other nodes, remove it, revoke its own certificate, and wait until that is done',
+  )
     .argument('<node>', 'id or name')
     .action(async (node: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
-        const { id, spkiPins, spiffeIds } = await memberOf(client, node);
+        const member = await memberOf(client, node);
+        const { id } = member;
         const work = client.admin.members.remove(id, { signal: interruption(), ...givenTimeout(command) });
         await withRemovalProgress(client, `removing node ${id}`, id, work);
-        const revoke = `flotilla cert revoke --node ${id}`;
         printResult(options, { removed: id }, [
           `node ${id} is out of the cluster; its process may be stopped`,
-          ...(spiffeIds === undefined ? [] : [`its id can still join. Unless others share it, shut it out: ${revoke}`]),
-          ...(spiffeIds === undefined && spkiPins.length > 0
-            ? [`its certificate still works. To shut it out: ${revoke}`]
-            : []),
+          ...(await leftAccessLines(client, member)),
         ]);
       });
     });
@@ -97,6 +98,7 @@ function replaceCommand(): Command {
         await withRemovalProgress(client, `replacing node ${before.id} by ${after.id}`, before.id, work);
         printResult(options, { removed: before.id, by: after.id }, [
           `node ${after.id} has taken the place of node ${before.id}`,
+          ...(await leftAccessLines(client, before)),
         ]);
       });
     });

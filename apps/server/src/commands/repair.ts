@@ -1,5 +1,6 @@
 import type { RepairReport } from '@flotilla/client';
 import { type Command, Option } from 'commander';
+import { leftAccessLines } from '../certificates/left-access.js';
 import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
@@ -23,10 +24,12 @@ export function repairCommand(): Command {
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'start groups empty if no replica of them is left')
     .action(async (groups: readonly number[], options: RepairCommandOptions, command: Command) => {
-      await withClient(options, async ({ admin }) => {
+      await withClient(options, async (client) => {
+        const { admin } = client;
         const named = groups.length === 0 ? {} : { groups };
         const plan = await admin.repair({ ...named, dryRun: true, timeoutMs: options.timeoutMs });
-        if (options.json !== true) process.stdout.write(repairText(plan, await admin.members.list()));
+        const members = await admin.members.list();
+        if (options.json !== true) process.stdout.write(repairText(plan, members));
         const isWanted = plan.groups.length > 0 && options.dryRun !== true;
         if (!isWanted || !(await confirmed('Repair these groups?', options))) {
           if (options.json === true) json({ repaired: false, ...plan });
@@ -40,7 +43,12 @@ export function repairCommand(): Command {
           signal: interruption(),
           ...givenTimeout(command),
         });
-        printResult(options, { repaired: report.groups.length > 0, ...report }, [outcomeText(report)]);
+        const lost = members.filter(({ id }) => report.lostNodes.includes(id));
+        const access = await Promise.all(lost.map((member) => leftAccessLines(client, member)));
+        printResult(options, { repaired: report.groups.length > 0, ...report }, [
+          outcomeText(report),
+          ...access.flat(),
+        ]);
       });
     });
 }

@@ -12,7 +12,7 @@ export function tokenExpired(): FlotillaError<'Unauthorized'> {
   return awaitsRenewal('token', 'the token has expired');
 }
 
-/** Whether a token was refused only because of its time. */
+/** Whether a token was refused only because of its times, so that a new one may work. */
 export function awaitsToken(error: unknown): error is FlotillaError<'Unauthorized'> {
   return isFlotillaError(error, 'Unauthorized') && error.details.awaits === 'token';
 }
@@ -27,7 +27,8 @@ export function isUnknownOperation(error: unknown): error is FlotillaError<'Malf
 }
 
 export function removedFromCluster(node: number): FlotillaError<'UnknownIncarnation'> {
-  const advice = 'Start it with an empty data folder and existingCluster (--existing-cluster) to join again';
+  const advice =
+    'Start it with an empty data folder and existingCluster (--existing-cluster) to join again, and with a new certificate if it had its own';
   const message = `node ${node} was taken out of the cluster; its id is not used again. ${advice}`;
   return new FlotillaError('UnknownIncarnation', { message, details: { node, state: 'decommissioned' } });
 }

@@ -218,6 +218,22 @@ const GOLDEN = [
     { ...EMPTY_METADATA, cordons: new Map([[4, 'freezes']]), replacements: new Map([[2, 5]]) },
     '07000000000004010000008508010000800800[00*1024]010000000001040201020500000000',
   ),
+  entry(
+    'revoking removal',
+    { kind: 'revoking', step: { kind: 'gradual-departure', node: 4, replacement: 0, topologyVersion: 9, targets: [] } },
+    '0c1a1304000900',
+  ),
+  entry('node that rejoins', { kind: 'rejoins', node: 4, rejoins: true }, '0c1b0401'),
+  entry(
+    'revocation',
+    { kind: 'revocation', change: { kind: 'revoke-subject', subject: 's', atMs: 6 } },
+    '0c1c03017306',
+  ),
+  state(
+    'state with a key mark',
+    { ...EMPTY_METADATA, hasDatabases: true, keyMarks: new Map([[4, 'revoke']]) },
+    '0c000000000004010000008508010000800800[00*1024]0100000000000000000101040100000000',
+  ),
   splitCommand('fork', { kind: 'fork', split }, '80030200ff07'),
   splitCommand('release', { kind: 'release', child: 3 }, '8103'),
   message('join', JOIN.question, join, '04000123456789abcdef010100020001096d656d3a2f2f613a31000105'),

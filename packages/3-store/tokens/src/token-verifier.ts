@@ -55,8 +55,8 @@ export function tokenVerifier(
   function revocation({ keyId, subject, issuedAtMs }: VerifiedToken): FlotillaError | undefined {
     const known = state();
     if (known?.keys.has(keyId) !== true) return unauthorized('the key that signed the token was removed');
-    const isRevoked = issuedAtMs <= Math.max(known.revokedUpToMs, known.subjects.get(subject) ?? 0);
-    return isRevoked ? unauthorized('the token was revoked') : undefined;
+    if (issuedAtMs <= (known.subjects.get(subject) ?? 0)) return unauthorized('the token was revoked');
+    return issuedAtMs <= known.revokedUpToMs ? issuedTooEarly(known.revokedUpToMs) : undefined;
   }
 
   async function verify(text: string): Promise<VerifiedToken> {
@@ -84,6 +84,15 @@ export function tokenVerifier(
   }
 
   return { verify, revocation };
+}
+
+/** Its subject may be innocent, so a client with a token function fetches a new token and goes on. */
+function issuedTooEarly(revokedUpToMs: number): FlotillaError {
+  return awaitsRenewal(
+    'token',
+    `the token was revoked with all that were issued up to ${new Date(revokedUpToMs).toISOString()}, since the ` +
+      'cluster was restored or recovered, or has dropped revocations of that time. Get a new token',
+  );
 }
 
 /** What stays true of a token for as long as its key is the same. */

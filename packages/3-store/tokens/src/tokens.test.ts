@@ -1,3 +1,4 @@
+import { awaitsToken } from '@flotilla/errors/internal';
 import { utf8Encode } from '@flotilla/bytes/internal';
 import { DEFAULT_SUBJECT_LIMITS } from '@flotilla/protocol/internal';
 import { base64url, importJWK, SignJWT } from 'jose';
@@ -116,6 +117,13 @@ test.each<[string, (state: ReturnType<typeof server>['state']) => unknown]>([
   expect(await verifier.verify(token)).toBe(await verifier.verify(token));
   change(state);
   await expect(verifier.verify(token)).rejects.toThrow(reason);
+});
+
+test('a client may renew a token that was revoked with all others, but not one of a revoked subject', async () => {
+  const { state, sign, verifier } = server();
+  const tokens = [await verifier.verify(await sign()), await verifier.verify(await sign({ subject: 'bob' }))];
+  state.subjects.set('ada', (state.revokedUpToMs = state.nowMs));
+  expect(tokens.map((token) => awaitsToken(verifier.revocation(token)))).toEqual([false, true]);
 });
 
 test('a revocation ends earlier tokens of its subject, and no others', async () => {

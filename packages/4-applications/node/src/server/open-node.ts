@@ -151,7 +151,11 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     ...(config.backups === undefined && droppedStatus(groups, node.clusterId ?? null)),
   });
   // The published options of a node leave these out.
-  const unpublished = { programNeeds: files, hostBackups: hostBackupsOf(() => ({ gateway, backups }), runtime) };
+  const unpublished = {
+    programNeeds: files,
+    rejoinsAfterRemoval: config.rejoinAfterRemoval,
+    hostBackups: hostBackupsOf(() => ({ gateway, backups }), runtime),
+  };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint }: Pick<OpenNode, 'node' | 'endpoint'> = stack.use(
     await startKvNode({

@@ -7,6 +7,7 @@ import type { ControlContext } from '../control/control-context.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import { type LeaderCall, type LeaderRequest, serveOnLeader } from '../control/through-leader.js';
+import { accessEntry } from '../metadata/access-changes.js';
 import { ACCESS_CHANGE, type AccessChange, isSpiffeChange } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 
@@ -39,7 +40,7 @@ type Context = Pick<ControlContext, 'runtime' | 'config' | 'view' | 'peers' | 'l
  * Serves changes of access on this node.
  *
  * @returns A call that resolves when the change holds on all servers that group 0's leader reaches. It rejects with
- * UnsafeMembershipChange, or as `applyAccessChange` does
+ * UnsafeMembershipChange, or as `applyAccessEntry` does
  */
 export function serveAccessChanges(context: Context): LeaderCall<AccessChange, undefined> {
   const { view, peers } = context;
@@ -63,7 +64,7 @@ async function decide(context: Context, change: AccessChange, wait: WaitOptions)
     checkIdsRecorded(context);
     checkQuorums(context, [...change.pins, ...change.ids]);
   }
-  const { index } = await metadata.proposeAsLeader({ kind: 'access', change }, wait);
+  const { index } = await metadata.proposeAsLeader(accessEntry(metadata.state, change), wait);
   const servers = peers.all().filter(({ id, addresses }) => addresses.length > 0 && peers.isAlive(id));
   const deadline = { ms: SPREAD_MS, expired: () => timedOut(LEARN_METADATA.name, SPREAD_MS) };
   await Promise.allSettled(

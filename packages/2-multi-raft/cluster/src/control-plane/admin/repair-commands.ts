@@ -7,6 +7,7 @@ import type { Peers } from '../control/peers.js';
 import { quorumLost } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
+import { revokingEntry } from '../metadata/removed-keys.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import type { LoadProvider } from '../rebalancer/rebalancer-parts.js';
@@ -90,7 +91,8 @@ export class RepairCommands {
     const result = { lostNodes: plan.lostNodes, groups: describeRepairs(findings, repairs) };
     if (options.dryRun === true) return result;
     checkConsent(plan, options);
-    const { index } = plan.repairs.length === 0 ? state : await metadata.propose(entry, { signal });
+    const { index } =
+      plan.repairs.length === 0 ? state : await metadata.propose(revokingEntry(state, entry), { signal });
     await this.#untilEnded(repairs, index, signal);
     return result;
   }

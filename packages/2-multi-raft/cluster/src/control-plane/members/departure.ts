@@ -4,11 +4,15 @@ import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';
 import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
-import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import type { RemovalStep } from '../metadata/metadata-entry.js';
+import { revokingEntry } from '../metadata/removed-keys.js';
 import { checkNotPaused } from '../placement/move-pause.js';
 import { placementInput } from '../placement/placement-plan.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import { firstTargets } from './gradual-departure.js';
+
+/** Only an operator's removal revokes keys. A server that the cluster gives up by itself may return. */
+export type Asker = 'operator' | 'cluster';
 
 type Departure = MemberCommand & { readonly kind: 'remove' | 'replace' };
 
@@ -23,6 +27,7 @@ export async function decideDeparture(
   command: Departure,
   leader: DecidingLeader,
   wait: WaitOptions,
+  askedBy: Asker,
 ): Promise<MemberDecision> {
   const { node } = command;
   const { metadata } = leader;
@@ -47,8 +52,9 @@ export async function decideDeparture(
       };
       const topologyVersion = state.topology.version;
       const targets = firstTargets(state, input);
-      const entry: MetadataEntry = { kind: 'gradual-departure', node, replacement, topologyVersion, targets };
-      return await metadata.proposeAsLeader(entry, wait);
+      const step: RemovalStep = { kind: 'gradual-departure', node, replacement, topologyVersion, targets };
+      const revokes = askedBy === 'operator' && command.kind === 'remove';
+      return await metadata.proposeAsLeader(revokes ? revokingEntry(state, step) : step, wait);
     } catch (error) {
       if (isFlotillaError(error, 'UnsafeMembershipChange')) throw refusedReplacement(error, replacement, leader);
       if (!isStalePlan(error)) throw error;

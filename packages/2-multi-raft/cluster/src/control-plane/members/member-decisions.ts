@@ -5,7 +5,7 @@ import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../cont
 import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import { decideCordon } from './cordons.js';
-import { decideDeparture } from './departure.js';
+import { type Asker, decideDeparture } from './departure.js';
 import { type DecidingLeader, cancelRemoval } from './drain-changes.js';
 
 /** Decisions about the nodes of the cluster. Group 0's leader makes them; any node can ask for them. */
@@ -16,7 +16,7 @@ export class MemberDecisions {
 
   constructor(options: DecidingLeader & { readonly leaders: LeaderFinder }) {
     this.#leader = options;
-    this.decide = serveOnLeader(options, MEMBER_COMMAND, (command, wait) => this.decideHere(command, wait));
+    this.decide = serveOnLeader(options, MEMBER_COMMAND, (command, wait) => this.decideHere(command, wait, 'operator'));
   }
 
   /**
@@ -24,10 +24,14 @@ export class MemberDecisions {
    * any other node. What is safe depends on which nodes are reachable now, so the entry records them, and every replica
    * decides alike.
    */
-  async decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
+  async decideHere(
+    command: MemberCommand,
+    wait: WaitOptions = {},
+    askedBy: Asker = 'cluster',
+  ): Promise<MemberDecision> {
     const leader = this.#leader;
     if (isBeingFounded(leader.metadata.state)) throw notReady(FIRST_REPLICAS);
-    if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
+    if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait, askedBy);
     if (command.kind === 'keep') return cancelRemoval(command.node, leader, wait);
     if (command.kind === 'cordon' || command.kind === 'timed-cordon' || command.kind === 'uncordon')
       return decideCordon(command, leader, wait);

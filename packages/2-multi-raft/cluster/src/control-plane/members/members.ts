@@ -49,7 +49,8 @@ export interface Members {
   /** Reserves an id for a new node. Rejects with NodeIdCollision if the id was ever used. */
   add(request?: { readonly nodeId?: number }, options?: WaitOptions): Promise<AddedMember>;
   /**
-   * Moves a node's leaderships and replicas to other nodes, removes it, and then resolves. Rejects with
+   * Moves a node's leaderships and replicas to other nodes, removes it, and then resolves. Its keys are revoked,
+   * unless another member has them too, or it has `rejoinAfterRemoval`. Rejects with
    * UnsafeMembershipChange if a group would have too few voters, and with QuorumLost if too few of them are alive.
    */
   remove(node: number, options?: WaitOptions): Promise<void>;

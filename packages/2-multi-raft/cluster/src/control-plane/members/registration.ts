@@ -5,6 +5,7 @@ import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import { rejoinEntry } from '../metadata/removed-keys.js';
 import { recordOfId } from './spiffe-record.js';
 
 /** Minimum time between two proposals (ms). */
@@ -17,19 +18,21 @@ export interface Registration {
   readonly addresses: readonly string[];
   /** Its SPIFFE id, if peers know it by one. */
   readonly spiffeId?: string | undefined;
+  /** Whether it joins again after a removal, and so needs its key. */
+  readonly rejoinsAfterRemoval?: boolean | undefined;
   /** Whether this node serves. It registers only then. */
   readonly isReady: () => boolean;
 }
 
 /**
- * Keeps this node's state, addresses and SPIFFE id in group 0 up to date.
+ * Keeps this node's state, addresses, SPIFFE id and key mark in group 0 up to date.
  *
  * An address belongs to the node that claimed it last. That may have been this very server, started without its disk.
  * This node reclaims the address only if the other is gone. Otherwise the two would compete forever.
  */
 export function registerNode(
   context: ControlContext,
-  { incarnation, addresses, spiffeId, isReady }: Registration,
+  { incarnation, addresses, spiffeId, rejoinsAfterRemoval = false, isReady }: Registration,
 ): Step {
   const { runtime, metadata, peers, onEvent, stopping } = context;
   let hasClaimed = false;
@@ -54,7 +57,9 @@ export function registerNode(
 
   function missingEntry(): MetadataEntry | undefined {
     const change = missingChange();
-    return change === undefined ? recordOfId(metadata.state, peers.nodeId, spiffeId) : { kind: 'topology', change };
+    if (change !== undefined) return { kind: 'topology', change };
+    const { state } = metadata;
+    return recordOfId(state, peers.nodeId, spiffeId) ?? rejoinEntry(state, peers.nodeId, rejoinsAfterRemoval);
   }
 
   async function propose(entry: MetadataEntry): Promise<void> {

@@ -1,6 +1,6 @@
 import type { NodeInfo } from '@flotilla/routing';
 import { expect, test } from 'vitest';
-import { applyAccessChange } from './access-changes.js';
+import { accessEntry, applyAccessEntry } from './access-changes.js';
 import type { AccessChange } from './access-state.js';
 import { EMPTY_METADATA, type MetadataState } from './metadata-state.js';
 import { MetadataView } from './metadata-view.js';
@@ -22,11 +22,13 @@ const node = (id: number, spkiPins: string[]): [number, NodeInfo] => [
 const FOUNDED: MetadataState = {
   ...EMPTY_METADATA,
   index: 1,
+  level: 12,
   clusterId: 'cd'.repeat(16),
   topology: { version: 1, lastNodeId: 2, nodes: new Map([node(1, [OLD, SHARED]), node(2, [SHARED])]) },
 };
 
-const after = (...changes: AccessChange[]) => changes.reduce(applyAccessChange, FOUNDED);
+const apply = (state: MetadataState, change: AccessChange) => applyAccessEntry(state, accessEntry(state, change));
+const after = (...changes: AccessChange[]) => changes.reduce(apply, FOUNDED);
 const addKey = (id: string, atMs: number, jwk = id) => ({ kind: 'add-key', id, jwk, atMs }) as const;
 const revoke = (subject: string, atMs: number) => ({ kind: 'revoke-subject', subject, atMs }) as const;
 
@@ -42,11 +44,29 @@ test('a key can be added twice, and its id belongs to no other', () => {
   expect(() => after(addKey('a', 10), addKey('a', 20, 'other'))).toThrow('another key has the id a');
 });
 
-test('a full list refuses new subjects and forgets none', () => {
+const pins = (count: number) => Array.from({ length: count }, (_, index) => index.toString(16).padStart(64, '0'));
+const revokeOld = { kind: 'revoke-certificates', pins: [OLD] } as const;
+
+test('below level 12 a full list refuses, as on the replicas of 0.11, and from then on it has room', () => {
   const subjects = new Map(Array.from({ length: 2_000 }, (_, index) => [String(index), 1]));
-  const full = { ...FOUNDED, access: { ...FOUNDED.access, subjects } };
-  expect(() => applyAccessChange(full, revoke('ada', 2))).toThrow('LimitExceeded');
-  expect(applyAccessChange(full, revoke('7', 2)).access.subjects.get('7')).toBe(2);
+  const full = { ...FOUNDED, level: 11, access: { ...FOUNDED.access, subjects, certificates: new Set(pins(10_000)) } };
+  expect(() => apply(full, revoke('ada', 2))).toThrow('LimitExceeded');
+  expect(() => apply(full, revokeOld)).toThrow('LimitExceeded');
+  expect(apply(full, revoke('7', 2)).access.subjects.get('7')).toBe(2);
+  const { access } = [revoke('ada', 2), revokeOld].reduce(apply, { ...full, level: 12 });
+  expect([access.subjects.size, access.revokedUpToMs, access.certificates.size]).toEqual([2_001, 0, 10_001]);
+});
+
+test('a full list drops only its oldest subject, and the time for all subjects covers it', () => {
+  const name = (index: number): string => String(index).padStart(248, '0');
+  const subjects = new Map(Array.from({ length: 2_048 }, (_, index) => [name(index), 5_000 - index]));
+  const { access } = apply({ ...FOUNDED, access: { ...FOUNDED.access, subjects } }, revoke('ada', 6_000));
+  expect([access.subjects.size, access.subjects.get('ada'), access.subjects.has(name(2_047))]).toEqual([
+    2_048,
+    6_000,
+    false,
+  ]);
+  expect(access.revokedUpToMs).toBe(5_000 - 2_047);
 });
 
 test('a removed pin is revoked for good, unless another member has it', () => {

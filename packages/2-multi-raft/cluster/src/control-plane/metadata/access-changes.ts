@@ -1,25 +1,69 @@
+import { utf8Encode } from '@flotilla/bytes/internal';
 import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { isSpiffeId } from '@flotilla/routing/internal';
-import type { AccessChange, AccessState } from './access-state.js';
+import { type AccessChange, type AccessState, REVOCATION_LEVEL, withTokensRevoked } from './access-state.js';
 import { applyChange, memberOf } from './metadata-changes.js';
+import type { AccessEntry } from './metadata-entry.js';
 import type { MetadataState } from './metadata-state.js';
 
 // Replicas apply these limits, so changing one needs a new cluster level. The whole state must fit into one request.
 const KEYS_MAX = 32;
-const SUBJECTS_MAX = 2_000;
-const CERTIFICATES_MAX = 10_000;
+const SUBJECT_BYTES_MAX = 524_288;
+/** What a revoked subject takes beside its name. */
+const SUBJECT_OVERHEAD_BYTES = 8;
+const CERTIFICATES_MAX = 50_000;
+/** The limits of the entries of a cluster below level 12, which refuse a revocation beyond them. */
+const FORMER_MAX = { subjects: 2_000, certificates: 10_000 };
+const RAISE_LEVEL = `Upgrade all members, and let the cluster level rise to ${REVOCATION_LEVEL}`;
 const IDS_OF_NODE_MAX = 8;
 /** For the revoked SPIFFE ids, and again for those of nodes. */
 const ID_BYTES_MAX = 1_048_576;
+
+/** The list to which a change may add. */
+const REVOKED_LIST: Partial<Record<AccessChange['kind'], keyof typeof FORMER_MAX>> = {
+  'revoke-subject': 'subjects',
+  'revoke-certificates': 'certificates',
+  'revoke-ids': 'certificates',
+  pin: 'certificates',
+};
+
+/** The entry for a change, in the newest form that all replicas read. */
+export function accessEntry({ level }: MetadataState, change: AccessChange): AccessEntry {
+  const revokes = change.kind in REVOKED_LIST;
+  return { kind: revokes && level >= REVOCATION_LEVEL ? 'revocation' : 'access', change };
+}
 
 /**
  * Applies a change of access. It raises the topology version, so that all members pull the change and save it at once.
  *
  * @throws {FlotillaError} InvalidArgument, LimitExceeded
  */
-export function applyAccessChange(state: MetadataState, change: AccessChange): MetadataState {
+export function applyAccessEntry(state: MetadataState, { kind, change }: AccessEntry): MetadataState {
   const next = changedState(state, change);
-  return { ...next, topology: { ...next.topology, version: state.topology.version + 1 } };
+  const access = withinLimits(next.access, kind, change);
+  return { ...next, access, topology: { ...next.topology, version: state.topology.version + 1 } };
+}
+
+function withinLimits(access: AccessState, kind: AccessEntry['kind'], change: AccessChange): AccessState {
+  const list = REVOKED_LIST[change.kind];
+  if (list === undefined) return access;
+  if (kind === 'access') checkCount(`revoked ${list}`, access[list], FORMER_MAX[list], RAISE_LEVEL);
+  else if (list === 'subjects') return withRoomForSubjects(access);
+  // A revoked key can return in a renewed certificate at any time, so no key may make room for another.
+  else checkCount('revoked certificates', access[list], CERTIFICATES_MAX, 'Replace the authority instead');
+  return access;
+}
+
+/** Drops as few revocations as it must, and the oldest ones, whose time ends the fewest tokens of other subjects. */
+function withRoomForSubjects(access: AccessState): AccessState {
+  let bytes = 0;
+  for (const [subject, atMs] of [...access.subjects].sort(([, one], [, other]) => other - one)) {
+    bytes += utf8Encode(subject).length + SUBJECT_OVERHEAD_BYTES;
+    if (bytes <= SUBJECT_BYTES_MAX) continue;
+    const subjects = new Map([...access.subjects].filter(([, revokedAtMs]) => revokedAtMs > atMs));
+    return { ...withTokensRevoked(access, atMs), subjects };
+  }
+  return access;
 }
 
 function changedState(state: MetadataState, change: AccessChange): MetadataState {
@@ -44,12 +88,6 @@ function changed(access: AccessState, change: Exclude<AccessChange, { node: numb
     case 'revoke-subject': {
       const { subject, atMs } = change;
       const subjects = new Map(access.subjects).set(subject, Math.max(atMs, access.subjects.get(subject) ?? 0));
-      checkCount(
-        'revoked subjects',
-        subjects,
-        SUBJECTS_MAX,
-        'Add a new token key and remove the old ones to empty the list',
-      );
       return { ...access, subjects };
     }
     case 'revoke-certificates':
@@ -119,9 +157,7 @@ function checkIds(what: string, ids: readonly string[]): void {
 }
 
 function withRevoked(access: AccessState, pins: readonly string[]): AccessState {
-  const certificates = new Set([...access.certificates, ...pins]);
-  checkCount('revoked certificates', certificates, CERTIFICATES_MAX, 'Replace the authority instead');
-  return { ...access, certificates };
+  return { ...access, certificates: new Set([...access.certificates, ...pins]) };
 }
 
 function checkCount(what: string, { size }: { readonly size: number }, maximum: number, advice: string): void {

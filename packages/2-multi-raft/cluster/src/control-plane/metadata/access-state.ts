@@ -2,6 +2,9 @@ import { type Codec, list, mapOf, struct, union, utf8, varint } from '@flotilla/
 import { isSpiffeId, SPIFFE_ID_BYTES_MAX } from '@flotilla/routing/internal';
 import { PINS } from './cluster-change.js';
 
+/** From this cluster level on, a removal revokes keys, and a revocation makes room for itself. */
+export const REVOCATION_LEVEL = 12;
+
 /** A public key that verifies tokens. */
 export interface TokenKey {
   /** JSON that group 0 does not read. */
@@ -15,7 +18,7 @@ export interface AccessState {
   readonly keys: ReadonlyMap<string, TokenKey>;
   /** Tokens of a subject that were issued up to this time are revoked. */
   readonly subjects: ReadonlyMap<string, number>;
-  /** The same for all subjects. It takes the place of the revocations that were dropped. */
+  /** The same for all subjects. It takes the place of the revocations that were dropped, or lost with a cluster. */
   readonly revokedUpToMs: number;
   /** The pins of revoked keys of certificates, and the revoked SPIFFE ids. None is ever removed. */
   readonly certificates: ReadonlySet<string>;
@@ -30,6 +33,11 @@ export const EMPTY_ACCESS: AccessState = {
 
 export function isEmptyAccess({ keys, subjects, revokedUpToMs, certificates }: AccessState): boolean {
   return keys.size + subjects.size + revokedUpToMs + certificates.size === 0;
+}
+
+/** Revokes the tokens of all subjects that were issued up to a time. */
+export function withTokensRevoked(access: AccessState, upToMs: number): AccessState {
+  return { ...access, revokedUpToMs: Math.max(access.revokedUpToMs, Math.floor(upToMs)) };
 }
 
 export function hasRevokedIds({ certificates }: AccessState): boolean {

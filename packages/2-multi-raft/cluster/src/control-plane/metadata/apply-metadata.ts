@@ -1,13 +1,14 @@
 import { type FlotillaError, invalidArgument, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
 import { wrongCluster } from '../../host/errors.js';
-import { applyAccessChange } from './access-changes.js';
+import { applyAccessEntry } from './access-changes.js';
 import { applyCordon, applyGradualDeparture, withoutStaleMarks } from './node-marks.js';
 import { admitEmpty, applyChange, applyDeparture, applyPlacement } from './metadata-changes.js';
 import { withDatabases } from './databases-mark.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
+import { withRejoinMark, withRemovedKeysRevoked, withRevokingMarks } from './removed-keys.js';
 import { applyRepairEntry } from './repair-changes.js';
 import { applySplitEntry } from './split-changes.js';
 
@@ -31,7 +32,7 @@ export function applyMetadata(before: MetadataState, entry: MetadataEntry, posit
   const state: MetadataState = { ...before, index: position.index };
   try {
     const next = applied(state, entry, position);
-    return { ...next, state: withoutStaleMarks(next.state) };
+    return { ...next, state: withRemovedKeysRevoked(withoutStaleMarks(next.state)) };
   } catch (error) {
     if (isFlotillaError(error)) return { state, result: error };
     throw error;
@@ -49,7 +50,12 @@ function applied(state: MetadataState, entry: MetadataEntry, position: LogPositi
     case 'admit-empty':
       return admitEmpty(state, entry.request);
     case 'access':
-      return { state: applyAccessChange(state, entry.change), result: APPLIED };
+    case 'revocation':
+      return { state: applyAccessEntry(state, entry), result: APPLIED };
+    case 'revoking':
+      return { state: withRevokingMarks(applied(state, entry.step, position).state, entry.step), result: APPLIED };
+    case 'rejoins':
+      return { state: announced(withRejoinMark(state, entry.node, entry.rejoins)), result: APPLIED };
     case 'backup':
       return { state: announced({ ...state, lastBackupMs: entry.wallClockMs }), result: APPLIED };
     case 'databases':

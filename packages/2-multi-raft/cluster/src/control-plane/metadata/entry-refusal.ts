@@ -31,6 +31,9 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     case 'gradual-departure':
     case 'pause':
     case 'placement':
+    case 'rejoins':
+    case 'revocation':
+    case 'revoking':
     case 'repair-begin':
     case 'repair-end':
     case 'split-begin':

@@ -57,6 +57,26 @@ export type RepairEntry =
   /** The voter has the snapshot at `index` on its disk, and leads the group. Repeating it changes nothing. */
   | { readonly kind: 'repair-end'; readonly group: number; readonly index: number };
 
+/**
+ * As `departure`, but the targets are only those that need no copy. The rebalancer plans the others, a few at a time.
+ */
+interface GradualDeparture {
+  readonly kind: 'gradual-departure';
+  readonly node: number;
+  /** The node that should take its replicas; 0: any. */
+  readonly replacement: number;
+  readonly topologyVersion: number;
+  readonly targets: readonly GroupTarget[];
+}
+
+/** An entry that takes nodes out of the cluster. */
+export type RemovalStep = GradualDeparture | Extract<RepairEntry, { kind: 'repair-begin' }>;
+
+/** Changes token keys or revocations. A `revocation` has the limits of cluster level 12. */
+export type AccessEntry =
+  | { readonly kind: 'access'; readonly change: AccessChange }
+  | { readonly kind: 'revocation'; readonly change: AccessChange };
+
 /** One command of group 0. */
 export type MetadataEntry =
   | ClusterChange
@@ -87,17 +107,11 @@ export type MetadataEntry =
       readonly topologyVersion: number;
       readonly targets: readonly GroupTarget[];
     }
-  /**
-   * As `departure`, but the targets are only those that need no copy. The rebalancer plans the others, a few at a time.
-   */
-  | {
-      readonly kind: 'gradual-departure';
-      readonly node: number;
-      /** The node that should take its replicas; 0: any. */
-      readonly replacement: number;
-      readonly topologyVersion: number;
-      readonly targets: readonly GroupTarget[];
-    }
+  | GradualDeparture
+  /** Applies the step, and revokes the keys of its nodes once they have left. */
+  | { readonly kind: 'revoking'; readonly step: RemovalStep }
+  /** Says whether a node joins again after a removal, and so needs its keys. */
+  | { readonly kind: 'rejoins'; readonly node: number; readonly rejoins: boolean }
   /** Keeps a node from leading, or with no reason lets it lead again. Decided at this version. */
   | {
       readonly kind: 'cordon';
@@ -131,8 +145,7 @@ export type MetadataEntry =
     }
   /** As `admit`, but a new node enters no group. */
   | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
-  /** Changes token keys or revocations. */
-  | { readonly kind: 'access'; readonly change: AccessChange }
+  | AccessEntry
   /** A backup was completed at this time, in ms since 1970. */
   | { readonly kind: 'backup'; readonly wallClockMs: number }
   /** Lets the cluster have databases. `nodes` are those that are known to keep files. */
@@ -143,7 +156,7 @@ export type MetadataEntry =
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
 /** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
-const VERSION = 9;
+const VERSION = 12;
 
 /**
  * A level is stored as the report of a group that cannot exist. Every release reads such a report, so a replica that
@@ -158,10 +171,15 @@ const CHANGES = {
 } as const;
 const TARGETS = list(struct<GroupTarget>({ group: varint, voters: IDS, learners: IDS }));
 const PLAN = { topologyVersion: varint, routingVersion: varint, targets: TARGETS };
+const REMOVAL_STEPS = {
+  'repair-begin': [14, { ...PLAN, lostNodes: IDS, repairs: GROUP_REPAIRS }],
+  'gradual-departure': [19, { node: varint, replacement: varint, topologyVersion: varint, targets: TARGETS }],
+} as const;
 
 /** The tags are in the log: never change or reuse one. */
 const STORED_ENTRY = union('kind', {
   ...CHANGES,
+  ...REMOVAL_STEPS,
   found: [4, { clusterId: CLUSTER_ID, replicationFactor: varint, topology: TOPOLOGY, routing: ROUTING_TABLE }],
   'epoch-bump': [5, { node: varint }],
   batch: [6, { changes: list(union('kind', CHANGES)) }],
@@ -173,16 +191,17 @@ const STORED_ENTRY = union('kind', {
   'split-route': [11, { child: varint }],
   'split-end': [12, { child: varint }],
   'replication-factor': [13, { replicationFactor: varint, ...PLAN }],
-  'repair-begin': [14, { ...PLAN, lostNodes: IDS, repairs: GROUP_REPAIRS }],
   'repair-end': [15, { group: varint, index: varint }],
   'admit-empty': [16, { request: ADMISSION_REQUEST }],
   access: [17, { change: ACCESS_CHANGE }],
   backup: [18, { wallClockMs: varint }],
-  'gradual-departure': [19, { node: varint, replacement: varint, topologyVersion: varint, targets: TARGETS }],
   cordon: [20, { node: varint, reason: optional(CORDON_REASON), topologyVersion: varint }],
   'timed-cordon': [23, { node: varint, untilMs: varint, topologyVersion: varint }],
   pause: [24, { isPaused: flag }],
   databases: [25, { nodes: IDS }],
+  revoking: [26, { step: union('step of a removal', REMOVAL_STEPS) }],
+  rejoins: [27, { node: varint, rejoins: flag }],
+  revocation: [28, { change: ACCESS_CHANGE }],
 });
 
 const ENTRY: Codec<MetadataEntry> = {
@@ -215,6 +234,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf(entry: MetadataEntry): number {
+  if (entry.kind === 'revoking' || entry.kind === 'rejoins' || entry.kind === 'revocation') return 12;
   if (entry.kind === 'databases') return 9;
   if (entry.kind === 'timed-cordon' || entry.kind === 'pause') return 8;
   if (entry.kind === 'gradual-departure' || entry.kind === 'cordon' || entry.kind === 'split-keyspaces') return 7;

@@ -75,6 +75,11 @@ export type CordonReason = (typeof CORDON_REASONS)[number];
 
 export const CORDON_REASON: Codec<CordonReason> = oneOf('reason of a cordon', CORDON_REASONS);
 
+const KEY_MARKS = ['keep', 'revoke'] as const;
+
+/** What becomes of a node's keys when it leaves: it needs them to join again, or an operator is removing it. */
+export type KeyMark = (typeof KEY_MARKS)[number];
+
 /** The replicated state of group 0. Immutable: every command produces a new one. */
 export interface MetadataState {
   /** The index of the last applied command; 0: none. */
@@ -116,6 +121,8 @@ export interface MetadataState {
   readonly replacements: ReadonlyMap<number, number>;
   /** Once it is set, all replicas of data groups keep files, and no group is split. It is never cleared. */
   readonly hasDatabases: boolean;
+  /** By node. See `removed-keys.ts`. */
+  readonly keyMarks: ReadonlyMap<number, KeyMark>;
 }
 
 /** The state before the first command. */
@@ -138,6 +145,7 @@ export const EMPTY_METADATA: MetadataState = {
   movesPaused: false,
   replacements: new Map(),
   hasDatabases: false,
+  keyMarks: new Map(),
 };
 
 /**
@@ -162,7 +170,9 @@ const SEVENTH_VERSION = 7;
 /** Version 7, with `EIGHTH_FIELDS` before the access state. It is written only while one of them is in use. */
 const EIGHTH_VERSION = 8;
 /** The same fields as version 8. The version itself says that the cluster has databases. */
-const VERSION = 9;
+const DATABASES_VERSION = 9;
+/** Version 8, with `LATEST_FIELDS` before the access state. It is written only while a node has a key mark. */
+const VERSION = 12;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -199,6 +209,11 @@ const EIGHTH_FIELDS = struct<Pick<MetadataState, 'cordonEnds' | 'movesPaused'>>(
   movesPaused: flag,
 });
 
+const LATEST_FIELDS = struct<Pick<MetadataState, 'hasDatabases' | 'keyMarks'>>({
+  hasDatabases: flag,
+  keyMarks: mapOf(varint, oneOf('mark of a key', KEY_MARKS)),
+});
+
 const IDS_OF_NODES = mapOf(varint, SPIFFE_IDS);
 
 const STATE: Codec<MetadataState> = {
@@ -212,11 +227,12 @@ const STATE: Codec<MetadataState> = {
     if (version >= SIXTH_VERSION) writer.varint(state.lastBackupMs ?? 0);
     if (version >= SEVENTH_VERSION) SEVENTH_FIELDS.write(writer, state);
     if (version >= EIGHTH_VERSION) EIGHTH_FIELDS.write(writer, state);
+    if (version === VERSION) LATEST_FIELDS.write(writer, state);
     if (version >= FOURTH_VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
     const version = reader.u8();
-    if (version < FIRST_VERSION || version > VERSION)
+    if (version < FIRST_VERSION || (version > DATABASES_VERSION && version !== VERSION))
       throw unsupportedVersion('the state of group 0', VERSION)(version);
     return {
       ...EMPTY_METADATA,
@@ -227,7 +243,7 @@ const STATE: Codec<MetadataState> = {
       ...(version >= SIXTH_VERSION && lastBackupOf(reader.varint(), version)),
       ...(version >= SEVENTH_VERSION && SEVENTH_FIELDS.read(reader)),
       ...(version >= EIGHTH_VERSION && EIGHTH_FIELDS.read(reader)),
-      hasDatabases: version === VERSION,
+      ...(version === VERSION ? LATEST_FIELDS.read(reader) : { hasDatabases: version === DATABASES_VERSION }),
       access: version >= FOURTH_VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
@@ -248,7 +264,8 @@ function lastBackupOf(timeMs: number, version: number): Pick<MetadataState, 'las
 
 function versionOf(state: MetadataState): number {
   const { level, splits, repairs, access, spiffeIds, lastBackupMs } = state;
-  if (state.hasDatabases) return VERSION;
+  if (state.keyMarks.size > 0) return VERSION;
+  if (state.hasDatabases) return DATABASES_VERSION;
   if (state.cordonEnds.size > 0 || state.movesPaused) return EIGHTH_VERSION;
   if (state.cordons.size > 0 || state.replacements.size > 0) return SEVENTH_VERSION;
   if (lastBackupMs !== undefined) return SIXTH_VERSION;

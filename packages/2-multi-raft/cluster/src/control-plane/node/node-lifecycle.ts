@@ -1,7 +1,7 @@
 import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
-import type { NodeMemory } from '@flotilla/routing';
+import { type NodeMemory, nodesInState } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
@@ -26,6 +26,7 @@ import { ClusterEpoch } from '../control/cluster-epoch.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { ClusterEvent, ClusterEventName } from '../events/cluster-event.js';
 import { Lifecycle, lifecycleDetail } from '../events/lifecycle.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import { MetadataView } from '../metadata/metadata-view.js';
 import { isBelowServingLevel, LEVEL_RISE } from '../metadata/serving-gate.js';
 import { ClientTraffic } from '../rebalancer/own-load.js';
@@ -92,8 +93,8 @@ export class NodeLifecycle extends Lifecycle {
       onEvent: this.#emit,
     });
     this.links = this.#newLinks();
-    this.view.watch(({ access }, previous) => {
-      if (access.certificates.size > previous.access.certificates.size) this.links.closeRevoked();
+    this.view.watch((state, previous) => {
+      if (refusalCount(state) > refusalCount(previous)) this.links.closeRevoked();
     });
     this.requests = new PeerRequests({
       runtime,
@@ -403,6 +404,11 @@ export class NodeLifecycle extends Lifecycle {
   #notMember(): FlotillaError {
     return notReady(`this node does not serve yet: it is ${this.state.phase}`);
   }
+}
+
+/** Counts the reasons to refuse a certificate: revoked keys, and removed nodes that it may be bound to. */
+function refusalCount({ access, topology }: MetadataState): number {
+  return access.certificates.size + nodesInState(topology, 'decommissioned').length;
 }
 
 /** Runs all steps in order, then throws the first error. */

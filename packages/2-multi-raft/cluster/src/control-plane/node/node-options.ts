@@ -50,6 +50,8 @@ export interface ClusterNodeOptions {
   readonly trace?: GroupTraceSink;
   /** @internal */
   readonly programNeeds?: ProgramNeeds | undefined;
+  /** @internal Keeps a removal from revoking this node's key. */
+  readonly rejoinsAfterRemoval?: boolean | undefined;
 }
 
 /** The options of a node with defaults, and with its storage as log, snapshots and catalog. */

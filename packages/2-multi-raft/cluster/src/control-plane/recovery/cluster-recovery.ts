@@ -220,6 +220,7 @@ function soleMemberState(state: MetadataState, node: NodeInfo, indexes: Readonly
     cordonEnds: new Map(),
     movesPaused: false,
     replacements: new Map(),
+    keyMarks: new Map(),
     index: indexes.get(METADATA_GROUP) ?? 0,
     splits: [],
     repairs: [],

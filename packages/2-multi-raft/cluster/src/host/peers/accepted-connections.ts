@@ -8,7 +8,10 @@ import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 
 /** Receives the accepted connections. */
-export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' | 'fetchTopology' | 'client'> {
+export interface AcceptedConnectionsHost extends Pick<
+  PeerLinksOptions,
+  'runtime' | 'serve' | 'fetchTopology' | 'client'
+> {
   readonly hellos: PeerHellos;
   /** Attaches to the connection of a node that claims to be a member. */
   attach(connection: Connection, hello: Hello): MemberConnection;
@@ -22,17 +25,18 @@ export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' 
  */
 export class AcceptedConnections {
   readonly #host: AcceptedConnectionsHost;
-  readonly #guests = new GuestConnections();
+  readonly #guests: GuestConnections;
 
   constructor(host: AcceptedConnectionsHost) {
     this.#host = host;
+    this.#guests = new GuestConnections(host.runtime);
   }
 
   accept(connection: Connection): void {
     const hello = decodeHello(connection.remoteHello);
     try {
       // The key may have been revoked since its hello.
-      this.#host.hellos.validateKey(hello.nodeId, connection.remote);
+      this.#host.hellos.validateKey(connection.remote, hello);
     } catch (error) {
       return connection.destroy(toFlotillaError(error));
     }
@@ -44,7 +48,7 @@ export class AcceptedConnections {
 
   /** Breaks the connections of clients and joiners whose key is revoked. */
   closeRevoked(): void {
-    this.#guests.revalidate((remote) => this.#host.hellos.validateKey(0, remote));
+    this.#guests.revalidate((remote) => this.#host.hellos.validateKey(remote));
   }
 
   /** Validates the peer again, because the topology may have changed since its hello. */

@@ -13,6 +13,7 @@ import {
   certificateRole,
   NODE_CERTIFICATE_NAME,
   type RemoteIdentity,
+  type TlsIdentity,
 } from '@flotilla/transport/internal';
 import { type Hello, isLaterIncarnation, SERVING_LEVEL, understoodLevel } from '@flotilla/wire/internal';
 import { nodeIdCollision, unknownIncarnation, wrongCluster } from '../errors.js';
@@ -102,6 +103,25 @@ export function validateCertificate(hello: Hello, remote: RemoteIdentity): void 
   }
   if (claims.nodeIds.length === 0 || hello.nodeId === 0) return;
   if (!claims.nodeIds.includes(hello.nodeId)) throw otherNode(remote.address, hello.nodeId, claims.nodeIds);
+}
+
+/** The refusal of a certificate whose key or SPIFFE id is revoked, or which is bound only to removed nodes. */
+export function withdrawalOf(
+  { spkiSha256, spiffeId, names }: TlsIdentity,
+  isRevoked: (pin: string) => boolean,
+  isRemoved: (node: number) => boolean,
+): FlotillaError | undefined {
+  if (spiffeId !== undefined && isRevoked(spiffeId)) return unauthorized(`the id ${spiffeId} was revoked`);
+  const pin = toHex(spkiSha256);
+  if (isRevoked(pin)) {
+    const cause = 'by an operator or with the removal of its member';
+    return unauthorized(`the certificate with the key ${pin} was revoked, ${cause}. Issue a new one`);
+  }
+  const claims = certificateClaims(names);
+  if (claims.kind !== 'node' || claims.nodeIds.length === 0 || !claims.nodeIds.every(isRemoved)) return undefined;
+  return unauthorized(
+    `the certificate is bound to node ${claims.nodeIds.join(', ')}, which was taken out of the cluster. Issue a new one`,
+  );
 }
 
 /** Whether a certificate has passed TLS and gives no rights. Its holder needs a token, as a visitor does. */

@@ -1,3 +1,4 @@
+import type { NodeInfo } from '@flotilla/routing';
 import type { RemoteIdentity } from '@flotilla/transport';
 import { ClientCapability, decodeHello, encodeHello, type Hello, HELLO_BYTES_MAX } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
@@ -49,6 +50,28 @@ test('a client whose certificate names no role needs a token, and learns no more
   const withToken = encodeHello({ ...client, capabilities: [1, ClientCapability.hasToken] });
   expect(() => handshake.verify(withToken, billing)).not.toThrow();
   expect(handshake.hello(billing)).toEqual(handshake.hello(anonymous));
+});
+
+describe('after the removal of node 2', () => {
+  const removed = { state: 'decommissioned' } as NodeInfo;
+  const directory = (id: number): NodeInfo | undefined => (id === 2 ? removed : undefined);
+  const isRevoked = (pin: string): boolean => pin === '01';
+  const accepting = new PeerHellos({ ...options, directory, isRevoked } as PeerHellosOptions).accepting();
+  const joiner = { nodeId: 0, clusterId: undefined };
+
+  test.each<[string, Partial<Hello>, number, string[], string | undefined]>([
+    ['a client that is bound to it', { ...joiner, role: 'client' }, 0, ['node-2.node.flotilla'], 'Unauthorized'],
+    ['a joiner that is bound to it', joiner, 0, ['node-2.node.flotilla'], 'Unauthorized'],
+    ['a joiner that is also bound to another', joiner, 0, ['node-2.node.flotilla', 'node-3.node.flotilla'], undefined],
+    ['the node itself, with a bound certificate', { nodeId: 2 }, 0, ['node-2.node.flotilla'], 'UnknownIncarnation'],
+    ['the node itself, with a revoked key', { nodeId: 2 }, 1, ['node.flotilla'], 'UnknownIncarnation'],
+    ['node 2 of another cluster', { nodeId: 2, clusterId: 'c2'.repeat(16) }, 1, ['node.flotilla'], 'Unauthorized'],
+  ])('%s', (_, changes, key, names, code) => {
+    const hello = encodeHello({ ...decodeHello(accepting.hello(local)), ...changes });
+    const verify = (): void => accepting.verify(hello, { ...local, tls: { spkiSha256: Uint8Array.of(key), names } });
+    if (code === undefined) expect(verify).not.toThrow();
+    else expect(verify).toThrow(expect.objectContaining({ code }));
+  });
 });
 
 test('a hello carries a greeting only for a client that asks, and only if it fits', () => {

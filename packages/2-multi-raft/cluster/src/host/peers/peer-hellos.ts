@@ -1,5 +1,4 @@
-import { toHex } from '@flotilla/bytes/internal';
-import { type FlotillaError, isFlotillaError, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
 import {
   decodeHello,
@@ -10,6 +9,7 @@ import {
   type Hello,
   HELLO_BYTES_MAX,
   levelCapabilities,
+  understoodLevel,
   WIRE_VERSIONS,
 } from '@flotilla/wire/internal';
 import {
@@ -23,6 +23,7 @@ import {
   validateLevel,
   validateMember,
   validatePin,
+  withdrawalOf,
 } from './hello-validation.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 
@@ -68,7 +69,7 @@ export class PeerHellos {
         const hello = decodeHello(bytes);
         // Not reported, or anybody could fill the log.
         validateAnonymous(hello, remote);
-        this.validateKey(hello.nodeId, remote);
+        this.validateKey(remote, hello);
         this.#reportingRefusal(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
         validate(hello, remote);
       },
@@ -119,7 +120,7 @@ export class PeerHellos {
    */
   validate(hello: Hello, remote: RemoteIdentity, expected?: number): void {
     const { identity, directory, latestStart } = this.#options;
-    this.validateKey(hello.nodeId, remote);
+    this.validateKey(remote, hello);
     this.#reportingRefusal(hello.nodeId, remote.address, () => {
       validateMember(hello, remote, identity(), directory, expected);
       this.#options.checkMember?.(hello);
@@ -133,26 +134,33 @@ export class PeerHellos {
    * Validates a connected node's key and level again, after the cluster changed.
    * @throws Unauthorized, IncompatibleVersion
    */
-  revalidate(node: number, understood: number, remote: RemoteIdentity): void {
+  revalidate(hello: Hello, remote: RemoteIdentity): void {
     const { directory, identity } = this.#options;
-    this.validateKey(node, remote);
+    const node = hello.nodeId;
     const known = directory(node);
+    // The link to a removed node is closed gracefully, so that the news of its removal still reaches it.
+    if (known?.state === 'decommissioned') return;
+    this.validateKey(remote, hello);
     if (known === undefined) return;
     this.#reportingRefusal(node, remote.address, () => {
       validatePin(known, remote);
-      validateLevel(understood, node, identity().clusterLevel);
+      validateLevel(understoodLevel(hello), node, identity().clusterLevel);
     });
   }
 
-  /** Refuses a revoked key or SPIFFE id. @param node 0 for a client or a joiner @throws Unauthorized */
-  validateKey(node: number, { tls, address }: RemoteIdentity): void {
-    const { isRevoked } = this.#options;
-    if (tls === undefined || isRevoked === undefined) return;
-    const { spiffeId } = tls;
-    const pin = toHex(tls.spkiSha256);
+  /**
+   * Refuses a certificate that was taken away. A removed node is told of its removal instead, so that it stops.
+   *
+   * @throws Unauthorized, UnknownIncarnation
+   */
+  validateKey({ tls, address }: RemoteIdentity, hello?: Hello): void {
+    const { isRevoked = () => false, directory, identity } = this.#options;
+    const isRemoved = (node: number): boolean => directory(node)?.state === 'decommissioned';
+    const refusal = tls && withdrawalOf(tls, isRevoked, isRemoved);
+    if (refusal === undefined) return;
+    const node = hello?.nodeId ?? 0;
     this.#reportingRefusal(node, address, () => {
-      if (spiffeId !== undefined && isRevoked(spiffeId)) throw unauthorized(`the id ${spiffeId} was revoked`);
-      if (isRevoked(pin)) throw unauthorized(`the certificate with the key ${pin} was revoked. Issue a new one`);
+      throw isRemoved(node) && hello?.clusterId === identity().clusterId ? removedFromCluster(node) : refusal;
     });
   }
 

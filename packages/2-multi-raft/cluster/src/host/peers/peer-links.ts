@@ -109,7 +109,7 @@ export class PeerLinks {
     this.#revalidate();
   }
 
-  /** Breaks all connections whose key is revoked. */
+  /** Breaks all connections whose certificate was taken away. */
   closeRevoked(): void {
     this.#accepted.closeRevoked();
     this.#revalidate();
@@ -277,10 +277,10 @@ export class PeerLinks {
 
   /** Breaks the connections of nodes that would now be refused. */
   #revalidate(): void {
-    for (const { node, hello, connection } of this.#links.values()) {
+    for (const { hello, connection } of this.#links.values()) {
       if (connection === undefined || hello === undefined) continue;
       try {
-        this.#hellos.revalidate(node, understoodLevel(hello), connection.remote);
+        this.#hellos.revalidate(hello, connection.remote);
       } catch (error) {
         connection.destroy(toFlotillaError(error));
       }

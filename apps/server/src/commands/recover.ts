@@ -6,9 +6,9 @@ import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
-import { confirmed, json, printResult, warn } from '../output/print.js';
+import { confirmed, json, line, printResult, warn } from '../output/print.js';
 import { groupsIn } from '../recovery/recovered-groups.js';
-import { CLOCK_BEHIND, recoveryText } from '../recovery/recovery-text.js';
+import { CLOCK_BEHIND, recoveryText, TOKENS_END } from '../recovery/recovery-text.js';
 
 /** In the data folder: a line of JSON for each recovery. */
 const LOG_FILE = 'recoveries.log';
@@ -17,6 +17,7 @@ interface RecoverCommandOptions {
   readonly dataFolder: string;
   readonly yes?: boolean;
   readonly startLostGroupsEmpty?: boolean;
+  readonly keepTokens?: boolean;
   readonly json?: boolean;
 }
 
@@ -27,6 +28,7 @@ export function recoverCommand(): Command {
     .requiredOption('--data-folder <folder>', 'data folder of the server; nothing may run on it')
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'start groups empty if this server has no replica of them')
+    .option('--keep-tokens', 'accept tokens from before the recovery, also those whose revocation this server missed')
     .option('--json', 'print JSON')
     .action((options: RecoverCommandOptions) => recover({ ...options, dataFolder: resolve(options.dataFolder) }));
 }
@@ -52,6 +54,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
     return;
   }
   if (options.json !== true) process.stdout.write(`${recoveryText(report, dataFolder)}\n`);
+  if (options.json !== true && recovery.hasTokenKeys && options.keepTokens !== true) line(TOKENS_END);
   if (!(await confirmed('Recover the cluster from this node alone?', options))) {
     if (options.json === true) json({ recovered: false, ...reportJson(report) });
     return;
@@ -60,6 +63,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
   let highest = 0;
   const clusterId = await recovery.recover({
     startLostGroupsEmpty,
+    keepTokens: options.keepTokens,
     replayed: (group) => {
       const store = groups.machine(group)?.store;
       highest = Math.max(highest, store?.revision ?? 0);

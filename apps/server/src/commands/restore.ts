@@ -14,7 +14,7 @@ import { WITHOUT_ACCESS } from '../migrations/former-data.js';
 import { byteSize } from '../output/numbers.js';
 import { json, line, warn } from '../output/print.js';
 import { printTable } from '../output/table.js';
-import { CLOCK_BEHIND } from '../recovery/recovery-text.js';
+import { CLOCK_BEHIND, TOKENS_END } from '../recovery/recovery-text.js';
 
 interface RestoreOptions extends PointOptions {
   readonly dataFolder: string;
@@ -25,6 +25,7 @@ interface RestoreOptions extends PointOptions {
   readonly replicationFactor?: number;
   readonly replacesCluster?: boolean;
   readonly dropEffects?: boolean;
+  readonly keepTokens?: boolean;
   readonly startLostTenantsEmpty?: boolean;
 }
 
@@ -50,6 +51,7 @@ export function restoreCommand(): Command {
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
     .option('--replaces-cluster', 'the old cluster is gone for good: its clients and effects go on with this one')
     .option('--drop-effects', 'leave out the effects that wait in the backup, as for a copy for staging')
+    .option('--keep-tokens', 'accept tokens from before the restore, also those that were revoked after the backup')
     .option('--start-lost-tenants-empty', 'accept a backup that lacks damaged tenants')
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
@@ -73,12 +75,18 @@ function effectsText({ waiting, pausesEffects }: Restored, { dropEffects }: Rest
 
 function report(restored: Restored, source: string | ChosenPoint, dataFolder: string, options: RestoreOptions): void {
   const { clusterId, content, waiting, servers, isClockBehind } = restored;
-  const { groups, keysWithLeases, expiredKeys, access } = content;
+  const { groups, keysWithLeases, expiredKeys } = content;
+  const { state: access, timeMs: accessAtMs } = restored.access;
+  const accessTime = new Date(accessAtMs).toISOString();
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
   const { exactness, tenants } = content.summary;
   for (const warning of warningsOf(exactness, tenants)) warn(warning);
   if (access === undefined) warn(WITHOUT_ACCESS);
+  if (!restored.access.isNewest)
+    warn(
+      `the points after ${accessTime} cannot be read, perhaps for their key. Repeat what was revoked or removed since`,
+    );
   if (isClockBehind) warn(CLOCK_BEHIND);
   const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
   // Not refused: the server may have another heap than this process, and enlarges it to load its data.
@@ -104,6 +112,7 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
       isClockBehind,
       servers,
       access: accessJson(access),
+      accessAtMs,
       ...pointJson(source),
     });
   }
@@ -113,7 +122,8 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
   if (waiting.waitingMessages > 0)
     line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
   if (access !== undefined && !isEmptyAccess(access))
-    line(`Restored ${accessText(access)}. Repeat what was revoked or removed after ${content.summary.time}.`);
+    line(`Restored ${accessText(access)}. Repeat what was revoked or removed after ${accessTime}.`);
+  if (access !== undefined && access.keys.size > 0 && options.keepTokens !== true) line(TOKENS_END);
   if (keysWithLeases > 0) {
     line(
       `Left out: ${keysWithLeases} ${keysWithLeases === 1 ? 'key with a lease' : 'keys with leases'}. Owners of locks and registrations create them again.`,

@@ -16,6 +16,11 @@ export const CLOCK_BEHIND: string =
   'the clock of this computer is behind the data. Revisions and fencing tokens are above those in ' +
   'the data, but perhaps not above those of an earlier restore or recovery. If the clock is wrong, set it and repeat this';
 
+/** What `restore` and `recover` say of a cluster with token keys. */
+export const TOKENS_END: string =
+  'All tokens that were issued until now are refused, since a revocation may be lost. Pages with a token function ' +
+  'fetch new ones; issue the others again. --keep-tokens keeps them all.';
+
 /** Describes a recovery and its possible data loss, for the operator to confirm. */
 export function recoveryText(report: ClusterRecoveryReport, folder: string): string {
   const { clusterId, node, others, groups } = report;

@@ -45,6 +45,7 @@ export { applyChecked, type DiskMachine, isOnDisk, pinChecked, refusalOf } from 
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,
+  watchAccess,
   changeAccess,
   failNode,
   isolateKeyspace,
@@ -60,7 +61,13 @@ export {
   whenVoting,
 } from './control-plane/member-access.js';
 export { RequestId, type RequestKind } from './host/peers/peer-requests.js';
-export { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './control-plane/metadata/access-state.js';
+export {
+  ACCESS_STATE,
+  type AccessState,
+  EMPTY_ACCESS,
+  isEmptyAccess,
+  withTokensRevoked,
+} from './control-plane/metadata/access-state.js';
 export type { MetadataApi } from './control-plane/node/node-admin.js';
 export type { TokenKey } from './control-plane/metadata/access-state.js';
 export type { GroupRepair } from './control-plane/metadata/metadata-state.js';

@@ -29,7 +29,9 @@ test('keys and revocations hold on all servers at once, from the first moment af
   for (const machine of cluster.all) machine.crash();
   expect(knownBy(await outsider.start())).toEqual(EXPECTED);
   outsider.crash();
+  const lostAtMs = cluster.virtual.createRuntime().wallClock();
   await cluster.settle(cluster.recover(survivor, 0));
+  expect(accessOf(survivor.node)?.revokedUpToMs, 'earlier tokens end').toBeGreaterThanOrEqual(Math.floor(lostAtMs));
   expect(knownBy(survivor.node)).toEqual(EXPECTED);
 });
 

@@ -45,7 +45,7 @@ export function memoryPlace(encryptionKey?: string) {
   };
   const seriesAt = (number: number, cluster = CLUSTER) =>
     new Series(place, cluster, seriesName({ number, timeMs: 0, token }));
-  /** Adds an index without entries. */
+  /** Adds an index without entries. Its access state is its number. */
   async function addIndex(
     series: Series,
     number: number,
@@ -62,7 +62,7 @@ export function memoryPlace(encryptionKey?: string) {
       groups: [1],
       vshards: Array.from({ length: 1_024 }, () => 1),
     };
-    const point = { head, hasTenants: false, revisions: [1], access: undefined };
+    const point = { head, hasTenants: false, revisions: [1], access: Uint8Array.of(number) };
     const bytes = await series.encodeIndex({
       name,
       parent: undefined,

@@ -51,6 +51,11 @@ export function accessOf(node: ClusterNode): AccessState | undefined {
   return state?.clusterId === undefined ? undefined : state.access;
 }
 
+/** Calls `listener` after each change of `accessOf`, and perhaps more often, until the result is called. */
+export function watchAccess(node: ClusterNode, listener: (access: AccessState) => void): () => void {
+  return node.internals().view.watch(({ access }) => listener(access));
+}
+
 /** The SPIFFE ids on record for a member, as a node knows them; undefined if there are none. */
 export function spiffeIdsOf(node: ClusterNode, member: number): readonly string[] | undefined {
   return node.internals().view.state.spiffeIds.get(member);

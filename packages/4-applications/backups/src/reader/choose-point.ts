@@ -67,6 +67,14 @@ export function choosePoints(store: string, clusters: readonly Points[], options
   );
 }
 
+/** A point and all later ones of its cluster, and then those of the restored clusters that have taken its place. */
+export function pointsSince(point: FoundPoint, clusters: readonly Points[]): Points {
+  const own = clusters.find((points) => points.includes(point)) ?? [point];
+  const successors = clusters.filter((points) => hasReplaced(points, own));
+  successors.sort((one, other) => last(one).timeMs - last(other).timeMs);
+  return [...own.slice(own.indexOf(point)), ...successors.flat()];
+}
+
 function withoutSkipped(points: Points, { skipped = [], own }: PointOptions): Points {
   if (points[0]?.cluster !== own?.folder) return points;
   const isSkipped = ({ index: { timeMs } }: FoundPoint, at: number): boolean =>

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CLUSTER, memoryPlace, signal } from '../../test/memory-place.js';
+import { Series } from '../store/series.js';
 import type { TimeSpan } from './choose-point.js';
 import { listPoints } from './list-points.js';
 import { openPoint } from './open-point.js';
@@ -114,3 +115,27 @@ test('for a time before its first point, a running cluster takes that of its nea
   const times = await Promise.all([120, 250, 450, 170].map((atMs) => timeOf({ own, atMs })));
   expect(times).toEqual([100, 150, 400, 'cluster']);
 });
+
+test('an old point has the access state of the newest point that can be read', async () => {
+  const { place, objects, seriesAt, addIndex } = await placeWith([100, 200, 300]);
+  const access = async () => await (await openPoint(place, { ...NOW, atMs: 100 })).newestAccess();
+  expect(await access()).toEqual({ bytes: Uint8Array.of(3), timeMs: 300, isNewest: true });
+  objects.get(seriesAt(1).indexPath(await addIndex(seriesAt(1), 4, 400)))?.bytes.fill(0);
+  await addIndex(new Series({ ...place, encryptionKey: 'later' }, CLUSTER, seriesAt(5).id), 5, 500);
+  expect(await access()).toEqual({ bytes: Uint8Array.of(3), timeMs: 300, isNewest: false });
+});
+
+test.each([
+  ['has taken its place', [], 8],
+  ['runs beside it, as for staging', [700], 3],
+])(
+  'the access state of a restored cluster counts only if the original has stopped: one that %s',
+  async (_, later, number) => {
+    const { place, objects, seriesAt, addIndex } = await placeWith([100, 200, ...later]);
+    const copy = 'd'.repeat(32);
+    objects.set(`${copy}/restored-from-${CLUSTER}`, { bytes: new Uint8Array(1), modifiedMs: 0 });
+    await addIndex(seriesAt(8, copy), 8, 800);
+    const access = await (await openPoint(place, { ...NOW, atMs: 100 })).newestAccess();
+    expect(access?.bytes).toEqual(Uint8Array.of(number));
+  },
+);

@@ -1,13 +1,16 @@
 import { damagedObject } from '../format/backup-errors.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { IndexEntries } from '../store/index-entries.js';
-import { choosePoints, type PointOptions } from './choose-point.js';
+import { choosePoints, type PointOptions, pointsSince } from './choose-point.js';
 import { type FoundPoint, findPoints, type ListedPoint } from './list-points.js';
+import { newestStoredAccess, type StoredAccess } from './newest-access.js';
 import { type BytesOptions, pointBytes } from './point-bytes.js';
 
 export interface RestorePoint extends ListedPoint {
   /** The time of the last complete point up to this one. */
   readonly lastCompleteMs: number | undefined;
+  /** The newest token keys and revocations that the store has of its cluster, which may be those of a later point. */
+  newestAccess(): Promise<StoredAccess | undefined>;
   /** The bytes of a backup file. Each chunk is checked first. @throws {FlotillaError} StorageCorrupt */
   bytes(options?: BytesOptions): AsyncGenerator<Uint8Array, void, undefined>;
 }
@@ -19,14 +22,17 @@ export interface RestorePoint extends ListedPoint {
  */
 export async function openPoint(place: BackupPlace, options: PointOptions): Promise<RestorePoint> {
   const { signal } = options;
-  const points = choosePoints(place.store.name, await findPoints(place, options), options);
-  const { index, predecessors: _predecessors, ...listed } = points.at(-1) as FoundPoint;
+  const clusters = await findPoints(place, options);
+  const points = choosePoints(place.store.name, clusters, options);
+  const chosen = points.at(-1) as FoundPoint;
+  const { index, predecessors: _predecessors, ...listed } = chosen;
   const { entries, newest } = await IndexEntries.read(index.series, index.name, signal);
   if (newest.point === undefined) throw damagedObject(place.store.name, listed.path, 'it is no point');
   const facts = { ...newest.point, head: { ...newest.point.head, time: listed.timeMs } };
   return {
     ...listed,
     lastCompleteMs: points.findLast(({ isComplete }) => isComplete)?.timeMs,
+    newestAccess: () => newestStoredAccess(pointsSince(chosen, clusters), signal),
     bytes: (wanted = {}) => pointBytes({ series: index.series, entries, facts, signal }, wanted),
   };
 }

@@ -1,7 +1,7 @@
 import { type FlotillaClient, linkedAbort, pause } from '@flotilla/client/internal';
 import { isFlotillaError, notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { PointAnswer } from '@flotilla/protocol/internal';
-import { backoffMs, type Runtime } from '@flotilla/runtime/internal';
+import { backoffMs, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { listPoints } from '../reader/list-points.js';
 import { type BackupRecord, type BackupState, HeldRecord, lockForWriting, readState } from './backup-record.js';
@@ -19,6 +19,8 @@ const RETRIES = { firstMs: 5_000, maxMs: 5 * 60_000 };
 const WATCH_MS = 30_000;
 /** A member that is asked for a point refuses if it is not the writer after so long (ms). */
 const LOCK_WAIT_MS = 1_000;
+/** A change of access waits so long for further ones, which then share its point (ms). */
+const ACCESS_WAIT_MS = 200;
 
 interface Member {
   readonly client: FlotillaClient;
@@ -29,6 +31,11 @@ export interface BackupHost {
   /** Resolves when the member belongs to a cluster. */
   readonly member: (signal: AbortSignal) => Promise<Member>;
   readonly ownPages: OwnPages;
+  /**
+   * Calls `changed` whenever the cluster's token keys or revoked certificates differ from the stored ones, until the
+   * result is called. If the stored ones are unknown, the present ones take their place.
+   */
+  readonly watchAccess?: (stored: Uint8Array | undefined, changed: () => void) => () => void;
   readonly runtime: Runtime;
   /** The release of the member. */
   readonly software: string;
@@ -126,16 +133,25 @@ export class AutomaticBackups {
     end.abort();
   }
 
-  /** Rests between two runs. The checks of the store have their own times, since runs may be days apart. */
+  /**
+   * Rests between two runs. The checks of the store have their own times, since runs may be days apart. A change of
+   * access ends the rest, or a restore would bring a removed key or a revoked certificate back.
+   */
   async #tendFor(ms: number, runs: BackupRuns, signal: AbortSignal): Promise<void> {
-    const { runtime } = this.#host;
+    const { runtime, watchAccess } = this.#host;
     const [endsAt, end] = [runtime.now() + ms, linkedAbort(signal, this.#requests.arrival)];
+    let timer: Timer | undefined;
+    const unwatch = watchAccess?.(await runs.storedAccess(), () => {
+      timer ??= runtime.setTimer(ACCESS_WAIT_MS, () => end.abort());
+    });
     try {
       do {
         await runs.tend(end.signal);
         await pause(runtime, Math.max(0, Math.min(endsAt - runtime.now(), UPKEEP_RETRY_MS)), end.signal);
       } while (!end.signal.aborted && runtime.now() < endsAt);
     } finally {
+      unwatch?.();
+      timer?.cancel();
       end.abort();
     }
   }

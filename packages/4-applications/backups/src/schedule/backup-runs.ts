@@ -1,6 +1,6 @@
 import { invalidConfig, isFlotillaError, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { isOfKey, isUnreadable } from '../format/backup-errors.js';
-import { byName, randomToken, seriesName } from '../format/object-names.js';
+import { byName, parseSeriesName, randomToken, seriesName } from '../format/object-names.js';
 import { type ListedIndex, listSeries, Series } from '../store/series.js';
 import { OpenSeries } from '../writer/open-series.js';
 import { RunOutput } from '../writer/run-output.js';
@@ -36,6 +36,8 @@ export class BackupRuns {
   /** The folders that listings have shown. */
   readonly #listed = new Set<string>();
   #open: OpenSeries | undefined;
+  /** That of the last point of these runs. */
+  #access: Uint8Array | undefined;
   /** By the monotonic clock. */
   #prunedAt = -Infinity;
   /** From the own clock to the one that most members and the store agree on (ms). */
@@ -72,6 +74,18 @@ export class BackupRuns {
       await this.#pruneAndNote();
     }
     await this.#checks.checkIfDue(interruption);
+  }
+
+  /** The token keys and revocations in the last point, which another member may have written. Undefined if unknown. */
+  async storedAccess(): Promise<Uint8Array | undefined> {
+    if (this.#access !== undefined) return this.#access;
+    const { settings, record, signal } = this.#parts;
+    const [folder = '', series = '', , index = ''] = record.current.lastPoint?.path.split('/') ?? [];
+    const name = parseSeriesName(series);
+    // The checks and the next run report what is wrong with the store.
+    const content =
+      name && (await new Series(settings.place, folder, name).readIndex(index, signal).catch(() => undefined));
+    return content?.point?.access;
   }
 
   get #state(): BackupState {
@@ -209,6 +223,7 @@ export class BackupRuns {
     await record.note({ to: settings.place.store.name, wasEncrypted: settings.place.encryptionKey !== undefined });
     const [path, lacked] = [open.series.indexPath(index.name), lacks.slice(0, NAMED_TENANTS_MAX)];
     await record.notePoint({ path, timeMs: index.timeMs, lackedCount: lacks.length, lacked });
+    this.#access = point.access;
     const { objects, bytes } = output.uploaded;
     const fields = {
       time: new Date(index.timeMs).toISOString(),

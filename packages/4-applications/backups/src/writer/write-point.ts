@@ -38,6 +38,7 @@ export interface WrittenPoint {
   readonly index: IndexName;
   /** The names of the tenants of which no member had a good copy. */
   readonly lacks: readonly string[];
+  readonly access: PointFacts['access'];
   /** Sets the time of the cluster's last backup. Never rejects. */
   announce(): Promise<void>;
 }
@@ -76,7 +77,12 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
     }
     if (point !== undefined) {
       const index = await output.writeIndex(lacked.length === 0 ? 'point' : 'incomplete', time, point);
-      return { index, lacks: lacked.map(({ key }) => tenantName(key)), announce: () => coordinators.record() };
+      return {
+        index,
+        access: point.access,
+        lacks: lacked.map(({ key }) => tenantName(key)),
+        announce: () => coordinators.record(),
+      };
     }
     await output.saveProgress();
   }

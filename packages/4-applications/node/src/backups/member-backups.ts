@@ -12,6 +12,7 @@ import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { MemberFiles } from '../tenants/member-files.js';
 import { VERSION } from '../version.js';
+import { watchUnsavedAccess } from './unsaved-access.js';
 
 /** A stop waits so long for the release of the writer's lock. Otherwise the lock expires (ms). */
 const RELEASE_WAIT_MS = 1_000;
@@ -35,6 +36,7 @@ export function startBackups(
       return { client: await gateway.client({ signal }), nodeId: node.nodeId };
     },
     ownPages: async (group, question) => await files.kept?.ownPages(group, question),
+    watchAccess: (stored, changed) => watchUnsavedAccess(node, stored, changed),
     runtime,
     software: VERSION,
     log: (level, event, fields) => logger[level](event, fields),

@@ -26,6 +26,7 @@ export interface ChosenPoint {
   readonly origin: BackupOrigin;
   readonly isInBucket: boolean;
   readonly bytes: RestorePoint['bytes'];
+  readonly newestAccess: RestorePoint['newestAccess'];
 }
 
 /** Options for `choosePoint`. */
@@ -100,6 +101,7 @@ export async function choosePoint(
     origin: { to: place.store.name, folder: point.cluster, isEncrypted: place.encryptionKey !== undefined },
     isInBucket: isBucketLocation(location),
     bytes: (options) => point.bytes(options),
+    newestAccess: () => point.newestAccess(),
   };
 }
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { GROUP_OF_KEYS, originPair } from '@flotilla/backups/internal';
-import { restoreCluster, SERVERS_MAX } from '@flotilla/cluster/internal';
+import { EMPTY_ACCESS, restoreCluster, SERVERS_MAX, withTokensRevoked } from '@flotilla/cluster/internal';
 import { aborted, invalidArgument, shown } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
 import {
@@ -20,6 +20,7 @@ import { markNewFolder } from '../server/folder-kind.js';
 import { restoreMarks, withAddedPairs } from './added-pairs.js';
 import { BackupInput } from './backup-input.js';
 import { type ChosenPoint, lastCompleteText } from './chosen-point.js';
+import { type KnownAccess, knownAccess } from './known-access.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
@@ -42,6 +43,8 @@ export interface RestoreBackupOptions {
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait. Neither they nor their `done` and `failed` commands will run. */
   readonly dropEffects?: boolean | undefined;
+  /** Tokens from before the restore go on working, also those whose revocation the backup lacks. */
+  readonly keepTokens?: boolean | undefined;
   /** Accepts a backup that lacks tenants. */
   readonly startLostTenantsEmpty?: boolean | undefined;
   readonly runtime: Pick<Runtime, 'randomBytes' | 'wallClock'>;
@@ -63,6 +66,7 @@ export interface RestoredServer extends Share {
 export interface Restored {
   readonly clusterId: string;
   readonly content: BackupContent;
+  readonly access: KnownAccess;
   /** As in the backup, also if the effects were dropped. */
   readonly waiting: WaitingCounts;
   /** Whether effects wait until somebody resumes them. They also do if they were paused in the backup. */
@@ -123,6 +127,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const kind = head.hasDatabases === true || head.hasTenants === true ? 'databases' : 'stores';
   for (const { storage } of nodes) await markNewFolder(storage.catalog, kind);
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
+  const access = await knownAccess(content, options.source);
+  const known = access.state ?? EMPTY_ACCESS;
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
@@ -137,7 +143,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     others,
     runtime,
     replicationFactor,
-    access: content.access,
+    // Any token may have been revoked after the backup.
+    access: options.keepTokens === true ? known : withTokensRevoked(known, runtime.wallClock()),
     vshards: head.vshards,
     keyspaces: head.keyspaces,
     groups: restoredGroups(abortable(written, options.interruption?.() ?? signal), {
@@ -152,7 +159,15 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
-  return { clusterId, content, waiting: work.counts, pausesEffects: isCopy || work.hasCopies, servers, isClockBehind };
+  return {
+    clusterId,
+    content,
+    access,
+    waiting: work.counts,
+    pausesEffects: isCopy || work.hasCopies,
+    servers,
+    isClockBehind,
+  };
 }
 
 /** A lacking tenant would begin anew, and give out its first invoice number again. */

@@ -40,6 +40,11 @@ export interface RestoreOptions extends PointChoice {
   readonly replacesCluster?: boolean | undefined;
   /** Leaves out the effects that wait in the backup, as for a copy for staging. */
   readonly dropEffects?: boolean | undefined;
+  /**
+   * Tokens from before the restore go on working, also those that were revoked after `accessAtMs`. By default all of
+   * them are refused, and clients with a token function fetch new ones.
+   */
+  readonly keepTokens?: boolean | undefined;
   /** Accepts a backup that lacks damaged tenants. They are missing until you copy them in. */
   readonly startLostTenantsEmpty?: boolean | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
@@ -53,6 +58,11 @@ export interface RestoreResult {
   readonly clusterId: string;
   /** The time of the point, or the time at which a backup file was begun, in ms since 1970. */
   readonly backupAtMs: number;
+  /**
+   * The time of the token keys and revocations. Repeat what was removed or revoked later. With automatic backups, it is
+   * that of the newest point that could be read, whichever point has the data.
+   */
+  readonly accessAtMs: number;
   /** Undefined for a backup file. */
   readonly point: BackupPoint | undefined;
   readonly exactness: Exactness;
@@ -84,6 +94,7 @@ const RULES: Rules = {
   quotaBytes: WHOLE,
   replacesCluster: FLAG,
   dropEffects: FLAG,
+  keepTokens: FLAG,
   startLostTenantsEmpty: FLAG,
   onProgress: FUNCTION,
   signal: SIGNAL,
@@ -117,6 +128,7 @@ export async function restore(options: RestoreOptions): Promise<RestoreResult> {
   return {
     clusterId: restored.clusterId,
     backupAtMs: head.time,
+    accessAtMs: restored.access.timeMs,
     point: typeof source === 'string' ? undefined : source.facts,
     exactness: summary.exactness,
     lackedTenants: summary.tenants?.damaged ?? [],

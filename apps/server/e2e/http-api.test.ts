@@ -16,7 +16,7 @@ let keys: TokenKeyPair;
 /** The addresses of the listeners for pages. */
 let pages: string[];
 
-const ALL = [{ prefix: '', allow: ['read', 'write', 'lock'] }] as const;
+const ALL = [{ keyspace: 0, prefix: '', allow: ['read', 'write', 'lock'] }] as const;
 const bearer = async (subject: string, limits: TokenOptions['limits'] = {}): Promise<string> =>
   `Bearer ${await signToken(keys.privateKey, { subject, grants: ALL, limits, ttlMs: 3_600_000 })}`;
 

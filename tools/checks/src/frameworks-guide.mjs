@@ -23,7 +23,7 @@ export async function tokenFor(fleet) {
   return await signToken(privateKey, {
     subject: 'worker',
     ttlMs: 3_600_000,
-    grants: [{ prefix: '', allow: ['read', 'write'] }],
+    grants: [{ keyspace: 0, prefix: '', allow: ['read', 'write'] }],
   });
 }
 

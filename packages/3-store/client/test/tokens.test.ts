@@ -7,7 +7,7 @@ import { expect, test, vi } from 'vitest';
 import { type ClientOptions, FlotillaClient } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';
 
-const ALL: Grant[] = [{ prefix: '', allow: ['read', 'write', 'lock'] }];
+const ALL: Grant[] = [{ keyspace: 0, prefix: '', allow: ['read', 'write', 'lock'] }];
 
 /** A cluster whose servers know tokens by a table, in the place of signatures. */
 async function withTokens(body: (world: World) => Promise<void>) {

@@ -135,7 +135,7 @@ test.each(['n1', 'n5'])('through %s, a token that reads all keys gets none of a 
   OneAddress.run(async (world) => {
     const admin = await world.gateways.get(world.node('n1'))!.client();
     const { db } = await world.visit([world.node(node)], {
-      token: world.sign('ada', [{ prefix: '', allow: ['read'] }]),
+      token: world.sign('ada', [{ keyspace: 0, prefix: '', allow: ['read'] }]),
     });
     const watch = db.watch({ prefix: '' });
     await watch.started;

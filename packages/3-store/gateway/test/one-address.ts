@@ -9,7 +9,7 @@ import { KvWorld, type KvWorldNode } from '../../kv/test/kv-world.js';
 import { type Gateway, startGateway } from '../src/index.js';
 
 const FRONT = 'mem://front:1';
-const EVERYTHING: Grant[] = [{ prefix: '', allow: ['read', 'write', 'lock'] }];
+const EVERYTHING: Grant[] = [{ keyspace: 0, prefix: '', allow: ['read', 'write', 'lock'] }];
 
 /** A client behind one address. */
 export interface Visitor {

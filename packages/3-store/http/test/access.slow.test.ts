@@ -151,7 +151,7 @@ test('a handler can be mounted below a path, and refuses unknown options', async
 });
 
 test('a token that reads all keys gets none of a machine, from a range or a watch', async () => {
-  const [eve] = await visit('eve', { grants: [{ prefix: '', allow: ['read'] }] });
+  const [eve] = await visit('eve', { grants: [{ keyspace: 0, prefix: '', allow: ['read'] }] });
   const watch = await eve.fetch('GET /watch?prefix=_');
   for (const key of ['_machine/{a}', '_z{a}']) await cluster.client.put(key, 'x');
   const reader = watch.body!.pipeThrough(new TextDecoderStream()).getReader();

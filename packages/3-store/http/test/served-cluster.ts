@@ -52,7 +52,7 @@ function tokenOf(subject: string, limits: Partial<SubjectLimits> = {}): string {
     issuedAtMs: 0,
     expiresAtMs: 1e13,
     grants: [
-      { prefix: '', allow: ['read', 'write', 'lock'] },
+      { keyspace: 0, prefix: '', allow: ['read', 'write', 'lock'] },
       { keyspace: 'shop', prefix: 'own', allow: ['read', 'write', 'lock'] },
     ],
     limits: { ...DEFAULT_SUBJECT_LIMITS, ...limits },

@@ -8,19 +8,21 @@ export type Verb = 'read' | 'write' | 'lock';
 export interface Grant {
   /** A name or a number (default 0). */
   readonly keyspace?: string | number;
-  /** The keys that begin with it. Empty: all keys of the keyspace. */
+  /** The keys that begin with it. Empty: all keys of the keyspace, which the grant must then name. */
   readonly prefix?: string;
   /** Exactly this key. */
   readonly key?: string;
   readonly allow: readonly Verb[];
 }
 
-/** What a token allows on some instances of a typed machine. It has one of `prefix`, `key` and `index`. */
+/** What a token allows on some instances of a typed machine. It has one of `key`, `prefix`, `all` and `index`. */
 export interface MachineGrant {
   /** Its name in `replicate({ machines })`, or `default` for that of `replicate({ machine })`. */
   readonly machine: string;
-  /** The instances whose keys begin with it. Empty: all, also the one without a key. */
+  /** The instances whose keys begin with it. It must end in a separator, such as `/`. */
   readonly prefix?: string;
+  /** All instances, also the one without a key. The signed token has the empty prefix in its place. */
+  readonly all?: true;
   /** Exactly this instance. */
   readonly key?: string;
   /** Allows `find` in this index, with the grant's `queries` and `state` for the instances that it finds. */

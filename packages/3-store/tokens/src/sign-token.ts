@@ -6,7 +6,8 @@ import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { CompactSign } from 'jose/jws/compact/sign';
 import { importJWK } from 'jose/key/import';
-import { fieldsOf, readGrants, readLimits, TTL_MS_MAX } from './claims.js';
+import { fieldsOf, readLimits, TTL_MS_MAX } from './claims.js';
+import { grantsToSign } from './grants-to-sign.js';
 import { checkWebCrypto } from './web-crypto.js';
 import { type PrivateTokenKey, readPrivateTokenKey } from './token-key.js';
 
@@ -48,7 +49,7 @@ export async function signToken(privateKey: PrivateTokenKey | string, options: T
     aud: key.aud,
     iat: nowMs / 1_000,
     exp: Math.floor(nowMs + ttlMs) / 1_000,
-    grants: readGrants(options.grants),
+    grants: grantsToSign(options.grants),
     limits: options.limits === undefined ? undefined : readLimits(options.limits),
   };
   checkWebCrypto();

@@ -151,6 +151,39 @@ test.each<[object, string]>([
   await expect(server().sign(options)).rejects.toMatchObject(refusal);
 });
 
+const CRM = { machine: 'crm', follow: true };
+
+test.each<object>([
+  { prefix: '', allow: ['read'] },
+  ...['', 'acme', 'team-7', 'café', 'cafe\u0301', '東京'].map((prefix) => ({ ...CRM, prefix })),
+])('the grant %j opens more than it names: it is not signed, and an existing token keeps it', async (grant) => {
+  const { sign, verifier } = server();
+  const refusal = { code: 'InvalidArgument', details: { argument: 'grants[0].prefix' } };
+  await expect(sign({ grants: [grant as never] })).rejects.toMatchObject(refusal);
+  expect((await verifier.verify(await foreign({ grants: [grant] }))).grants).toEqual([grant]);
+});
+
+test.each<[object, object?]>([
+  [{ keyspace: 0, prefix: '', allow: ['read'] }],
+  [{ ...CRM, key: 'acme' }],
+  [{ ...CRM, prefix: 'acme/' }],
+  [
+    { ...CRM, all: true },
+    { ...CRM, prefix: '' },
+  ],
+])('the grant %j is signed', async (grant, claim = grant) => {
+  const { sign, verifier } = server();
+  expect((await verifier.verify(await sign({ grants: [grant as never] }))).grants).toEqual([claim]);
+});
+
+test.each([{ all: false }, { all: undefined }, { all: true, key: undefined }, { all: true, prefix: 'a/' }])(
+  'a grant with %j opens no instance',
+  async (fields) => {
+    const grants = [{ ...CRM, ...fields } as never];
+    await expect(server().sign({ grants })).rejects.toMatchObject({ code: 'InvalidArgument' });
+  },
+);
+
 test.each([es256.publicKey, es256, JSON.stringify(es256.privateKey).slice(0, -1), { ...es256.privateKey, d: 'x' }])(
   'signToken refuses what is not a private key, and does not quote it: %#',
   async (key) => {

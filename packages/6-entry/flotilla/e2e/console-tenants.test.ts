@@ -88,7 +88,7 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
   const user = await tokenFor({ machine: 'default', key: 'a', commands: ['add'], queries: ['names'], follow: true });
   const reader = await tokenFor({ prefix: '_machine/', allow: ['read'] });
   const writer = await tokenFor({ prefix: '_machine/', allow: ['read', 'write'] });
-  const everyKey = await tokenFor({ prefix: '', allow: ['read', 'write'] });
+  const everyKey = await tokenFor({ keyspace: 0, prefix: '', allow: ['read', 'write'] });
   const send = (token: string, request: string, body: BodyInit | null = null, headers = {}) => {
     const [method = '', path] = request.split(' ');
     return fetch(`${http}/v1/${path}`, { method, body, headers: { authorization: `Bearer ${token}`, ...headers } });

@@ -208,7 +208,7 @@ test('a followed query that reads its caller runs for each caller, and a token n
   await using cluster = await LocalCluster.start({ machines, runtime, nodes: 1, config: { numGroups: 1 } });
   const { privateKey, publicKey } = await createTokenKey();
   await cluster.client.admin.tokens.addKey(publicKey);
-  const grants = [{ machine: 'team', prefix: '', queries: ['texts', 'own'] }];
+  const grants = [{ machine: 'team', all: true, queries: ['texts', 'own'] }] as const;
   const connect = async (subject: string) =>
     cluster.connect({ token: await signToken(privateKey, { subject, grants }) });
   await using ada = await connect('ada');

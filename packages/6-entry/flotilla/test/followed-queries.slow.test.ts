@@ -59,7 +59,7 @@ afterAll(async () => {
 });
 
 function tokenOf(subject: string, grant: object = {}, rest: object = {}): Promise<string> {
-  const grants = [{ machine: 'default', prefix: '', queries: ['hand'], ...grant }];
+  const grants = [{ machine: 'default', all: true as const, queries: ['hand'], ...grant }];
   return signToken(privateKey, { subject, grants, ...rest });
 }
 

@@ -89,7 +89,7 @@ test('a visitor calls what its token names, under its own name, and nothing else
 });
 
 test('in one request, a command that is granted only elsewhere fails alone', async () => {
-  const grants = [GRANT, { machine: 'hall', prefix: 'own', commands: ['clear'] }];
+  const grants = [GRANT, { machine: 'hall', key: 'own', commands: ['clear'] }];
   await using ada = await cluster.connect({ token: await signToken(privateKey, { subject: 'ada', grants }) });
   const halls = ada.machine<typeof hall>('hall');
   const one = halls.of('public/2');

@@ -275,7 +275,7 @@ test('the quota of visitors stops their commands that add data, and no others', 
   await admin.admin.tokens.addKey(publicKey);
   const token = await signToken(privateKey, {
     subject: 'ada',
-    grants: [{ machine: 'jar', prefix: '', commands: ['fill'] }],
+    grants: [{ machine: 'jar', all: true, commands: ['fill'] }],
   });
   await using ada = await connect(place.listen, { token });
   const { fill } = ada.machine<typeof jar>('jar').of();

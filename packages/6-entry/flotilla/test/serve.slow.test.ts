@@ -53,7 +53,10 @@ describe('serve and connect', () => {
     await using db = await connect(listen);
     const { privateKey, publicKey } = await createTokenKey();
     await db.admin.tokens.addKey(publicKey);
-    const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: '', allow: ['read'] }] });
+    const token = await signToken(privateKey, {
+      subject: 'ada',
+      grants: [{ keyspace: 0, prefix: '', allow: ['read'] }],
+    });
     await using _visitor = await connect(pages, { token });
     await expect(connect(pages, { token, connectTimeoutMs: 300 })).rejects.toMatchObject({ code: 'Unreachable' });
     await using _application = await connect(listen);

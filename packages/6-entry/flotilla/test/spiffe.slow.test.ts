@@ -37,7 +37,7 @@ test('serve gives an id the same role on a listener for pages, and tokens work t
   await using admin = await open(listen, DB);
   const { privateKey, publicKey } = await createTokenKey();
   await admin.admin.tokens.addKey(publicKey);
-  const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: '', allow: ['read'] }] });
+  const token = await signToken(privateKey, { subject: 'ada', grants: [{ keyspace: 0, prefix: '', allow: ['read'] }] });
   await using visitor = await connect(listenPages, { token, tls: { ca: authority.root }, spiffeServers: DB });
   expect(await visitor.get('a')).toBeUndefined();
 });

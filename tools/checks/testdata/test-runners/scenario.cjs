@@ -29,7 +29,7 @@ module.exports = ({ test, expect, afterEach, timers }, { flotilla, client, testi
     const cluster = await start({ nodes: 1 });
     const { privateKey, publicKey } = await tokens.createTokenKey();
     await cluster.client.admin.tokens.addKey(publicKey);
-    const grants = [{ prefix: '', allow: ['read'] }];
+    const grants = [{ keyspace: 0, prefix: '', allow: ['read'] }];
     const db = await cluster.connect({ token: await tokens.signToken(privateKey, { subject: 'ada', grants }) });
     await cluster.client.put('greeting', Buffer.from('hello'));
     const { value } = await db.get('greeting');

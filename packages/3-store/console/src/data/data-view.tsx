@@ -84,7 +84,7 @@ function TokenForm({ use }: { readonly use: (token: string) => void }): VNode {
       </form>
       <p class="note">
         This one reads all of the default keyspace:{' '}
-        <code>flotilla token create --key token-key.json --subject me --read '' _machine/</code>
+        <code>flotilla token create --key token-key.json --subject me --all read --read _machine/</code>
       </p>
     </section>
   );

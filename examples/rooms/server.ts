@@ -25,7 +25,7 @@ const member = await replicate({
   seeds: [1, 2, 3].map(address),
   listenPages: address(id + 3),
   allowedOrigins: ['http://127.0.0.1:*', 'http://localhost:*'],
-  backups: { to: 'data/backups', everyMs: 10_000, keepDays: 1 },
+  backups: { to: 'data/backups', everyMs: 10_000, keepDays: 1, unencrypted: true },
 });
 // The folder has secrets. The rule is written here, since npm leaves a .gitignore out of a package.
 await writeFile('data/.gitignore', '*\n');

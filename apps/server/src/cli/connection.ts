@@ -126,7 +126,7 @@ async function newTransports(
   // With a token, `wt:` needs only the authority.
   const needingOwn = overQuic.filter((address) => authority === undefined || !/^wt:/i.test(address));
   requireCertificates('endpoints', token === undefined ? endpoints : needingOwn, tls);
-  const settings = { tls, authority, allowPlain: options.allowPlain === true };
+  const settings = { tls, allowPlain: options.allowPlain === true, ...(authority !== undefined && { authority }) };
   // QUIC needs certificates, so it is not even loaded without them.
   if (tls === undefined && overQuic.length === 0) return [webSocketTransportOf(settings)];
   return (await import('@flotilla/node/internal/transports')).transportsOf(settings);

@@ -171,3 +171,11 @@ describe('settings', () => {
     expect(values.size).toBe(3);
   });
 });
+
+test('an empty flag or variable is refused for a list whose absence opens something, and for no other', async () => {
+  const guarded: Setting = { name: 'hosts', kind: 'list', description: '', withoutIt: 'accept all' };
+  const inputs = { ...nothing, settings: [...settings, guarded] };
+  for (const given of [{ environment: { FLOTILLA_HOSTS: '' } }, { flags: new Map([['hosts', ' , ']]) }])
+    await expect(loadSettings({ ...inputs, ...given })).rejects.toMatchObject({ code: 'InvalidConfig' });
+  expect((await loadSettings({ ...inputs, environment: { FLOTILLA_LISTEN: '' } })).values.get('listen')).toEqual([]);
+});

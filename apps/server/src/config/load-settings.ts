@@ -1,4 +1,4 @@
-import { FlotillaError, invalidConfig } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig, unsetOption } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { closest } from 'fastest-levenshtein';
 import { readConfigFile } from './read-config-file.js';
@@ -104,8 +104,11 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
       const expected = unit === undefined ? 'a number' : `a number ${unit.expected}`;
       throw invalidSetting(setting.name, `${where} must be ${expected}, not ${JSON.stringify(text)}`);
     }
-    case 'list':
-      return typeof text === 'string' ? splitList(text) : [];
+    case 'list': {
+      const items = typeof text === 'string' ? splitList(text) : [];
+      if (items.length === 0 && setting.withoutIt !== undefined) throw unsetOption(where, '', setting.withoutIt);
+      return items;
+    }
     case 'path':
     case 'string':
       if (typeof text !== 'string' || text === '') throw invalidSetting(setting.name, `${where} must not be empty`);

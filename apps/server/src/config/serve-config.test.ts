@@ -81,6 +81,7 @@ test.each([
   [{ backupTo: '/mnt/backups', backupEveryMs: 999 }, 'backups.everyMs'],
   [{ backupTo: '/mnt/backups', backupKeepDays: 0 }, 'backups.keepDays'],
   [{ backupTo: '/data/backups', dataFolder: '/data' }, 'backups'],
+  [{ backupTo: '/mnt/backups' }, 'backups.encryptionKey'],
   [{ backupTo: 'https://s3.example.com/bucket' }, 'credentials'],
 ])('the settings %j of backups are refused', (values, key) => {
   expect(() => configOf(values)).toThrow(

@@ -78,16 +78,17 @@ function backupsOf(
   dataFolder: string,
 ): ServerConfig['backups'] {
   const to = values.get('backupTo') as string | undefined;
-  const options = {
+  const given = Object.entries({
     everyMs: values.get('backupEveryMs'),
     keepDays: values.get('backupKeepDays'),
     serverSideEncryption: values.get('backupServerSideEncryption'),
     kmsKeyId: values.get('backupKmsKeyId'),
     unencrypted: values.get('backupUnencrypted'),
-  } as Omit<BackupsOptions, 'to'>;
+  }).filter(([, value]) => value !== undefined);
+  const options: Omit<BackupsOptions, 'to'> = Object.fromEntries(given);
   if (to !== undefined)
     return backupSettingsOf({ to, ...options, ...backupAccessFromEnvironment(environment) }, dataFolder);
-  if (Object.values(options).every((value) => value === undefined)) return undefined;
+  if (given.length === 0) return undefined;
   throw invalidConfig('backupTo', 'is needed with the other settings of backups');
 }
 

@@ -30,6 +30,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     kind: 'list',
     default: [],
     description: 'host names that HTTP requests may use besides addresses and localhost; *: any',
+    withoutIt: 'accept any host name beyond loopback',
   },
   {
     name: 'dataFolder',
@@ -116,7 +117,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   {
     name: 'backupUnencrypted',
     kind: 'boolean',
-    description: 'go on without a key, although earlier backups were encrypted',
+    description: 'store the backups as clear text; without this, they need a key',
   },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },

@@ -12,6 +12,8 @@ export interface Setting {
   /** Undefined: none, which the description explains. */
   readonly default?: SettingValue | undefined;
   readonly description: string;
+  /** For a list whose absence opens something: completes "leave it out to …". An empty flag or variable is refused. */
+  readonly withoutIt?: string;
 }
 
 export type SettingValue = string | number | boolean | readonly string[];

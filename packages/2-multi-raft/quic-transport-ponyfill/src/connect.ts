@@ -7,7 +7,7 @@ import {
   started,
   startWebTransport,
 } from './connect-by.js';
-import { stackStreams } from './defaults.js';
+import { checkAuthorityIsSet, stackStreams } from './defaults.js';
 import type { NativeConnectOptions, NativeSession } from './native/native-session.js';
 import { selectBackend } from './native/select-backend.js';
 import type { ConnectOptions } from './options.js';
@@ -22,6 +22,7 @@ import { FramedCore } from './session/framed-core.js';
  * @throws QuicError `InvalidArgument` for an invalid URL or option; all other errors reject `ready`
  */
 export function connect(url: string | URL, options: ConnectOptions = {}): QuicSession {
+  checkAuthorityIsSet(options.tls ?? {}, "trust the platform's authorities");
   return connectBy(url, options, {
     quic: openRaw,
     webTransport: openWebTransport,

@@ -101,3 +101,15 @@ function inRange(name: string, value: number, min: number, max: number): number 
   }
   return value;
 }
+
+/**
+ * Refuses a `tls.ca` that an unset variable has left undefined or empty. It follows `checkNoneUnset` of Flotilla, on
+ * which this package does not depend.
+ */
+export function checkAuthorityIsSet(tls: { readonly ca?: string }, withoutIt: string): void {
+  if (!('ca' in tls) || (tls.ca ?? '') !== '') return;
+  const value = tls.ca === '' ? 'empty' : String(tls.ca);
+  throw invalidArgument(
+    `tls.ca is ${value}, as from a variable that is not set. Give it a value, or leave it out to ${withoutIt}`,
+  );
+}

@@ -1,4 +1,11 @@
-import { checkedAlpn, DEFAULT_ALPN, stackStreams, type WholeLimits, wholeLimits } from './defaults.js';
+import {
+  checkAuthorityIsSet,
+  checkedAlpn,
+  DEFAULT_ALPN,
+  stackStreams,
+  type WholeLimits,
+  wholeLimits,
+} from './defaults.js';
 import { reasonOf, whenAborted, withDeadline } from './native/cancellation.js';
 import { invalidArgument, QuicError } from './errors.js';
 import type { ProofContext } from './framing/proof.js';
@@ -36,6 +43,7 @@ export async function listen(options: ListenOptions): Promise<QuicListener> {
   const { mode = 'quic', tls } = options;
   const limits = wholeLimits(options);
   const alpn = mode === 'quic' ? checkedAlpn(options.alpn ?? DEFAULT_ALPN) : 'h3';
+  if (tls.clientAuth === undefined) checkAuthorityIsSet(tls, 'admit clients without a certificate');
   const clientAuth = tls.clientAuth ?? (tls.ca === undefined ? 'none' : 'require');
   if (clientAuth === 'require' && tls.ca === undefined) {
     throw invalidArgument('client certificates cannot be required without tls.ca');

@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { unreachable } from '@flotilla/errors/internal';
+import { checkNoneUnset, type GuardedOptions, unreachable } from '@flotilla/errors/internal';
 import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import {
@@ -24,6 +24,12 @@ import {
 import { type PortProbe, portProbe } from './port-probe.js';
 import { peerIdentity, type TlsMaterial, tlsMaterial } from './tls.js';
 
+const GUARDED: GuardedOptions = {
+  tls: 'dial only wt:, without a certificate',
+  authority: "trust the system's authorities",
+  proofs: 'authenticate nobody at wt:',
+};
+
 /**
  * Creates a transport over QUIC for Node and Deno: `quic:` between nodes and for clients, with certificates on both
  * sides, and `wt:` for browsers, on its own port. QUIC is loaded on first use.
@@ -31,6 +37,7 @@ import { peerIdentity, type TlsMaterial, tlsMaterial } from './tls.js';
  * @throws {FlotillaError} InvalidConfig
  */
 export function quicTransport(options: QuicTransportOptions = {}): QuicTransport {
+  checkNoneUnset(options, GUARDED);
   return new NodeTransport(checkedOptions(options), options.tls);
 }
 

@@ -74,3 +74,8 @@ function echoing(connection: Connection): Connection {
   connection.attach({ frames: ignore, request: async (body) => body, stream: ignore, drained: ignore, closed: ignore });
   return connection;
 }
+
+test.each(['tls', 'authority', 'proofs'])('%s from a variable that is not set is refused', (key) => {
+  const refusal = { code: 'InvalidConfig', details: expect.objectContaining({ key }) as object };
+  expect(() => quicTransport({ [key]: undefined })).toThrow(expect.objectContaining(refusal));
+});

@@ -1,3 +1,4 @@
+import { checkNoneUnset, type GuardedOptions } from '@flotilla/errors/internal';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
 import type { DialOptions } from '@flotilla/transport/multiplex';
@@ -18,6 +19,12 @@ import type { PageHttp } from './page-http.js';
 import { resolveHost } from './resolve.js';
 import { checkAuthority, type CheckedTls, tlsMaterial } from './tls.js';
 
+const GUARDED: GuardedOptions = {
+  tls: 'show no certificate, and authenticate nobody at ws:',
+  authority: "trust the system's authorities",
+  challenging: 'have no listener that asks for a proof or a token',
+};
+
 /**
  * Creates a transport over WebSocket for Node and Deno: `ws:` on loopback, and `wss:` with certificates on both sides
  * elsewhere.
@@ -34,6 +41,7 @@ export function webSocketTransportWithHttp(
   http: PageHttp | undefined,
   identify?: IdentifyPeer,
 ): WebSocketTransport {
+  checkNoneUnset(options, GUARDED);
   const checked = checkedOptions(options);
   const { allowedOrigins = [] } = options;
   const allowsOrigin = allowedOrigins.length === 0 ? undefined : originMatcher(allowedOrigins);

@@ -215,7 +215,7 @@ describe('an anonymous dialler', () => {
     expect(accepted[0]?.remote).toMatchObject({ anonymous: true, tls: undefined, loopback: false });
     await using stranger = observed();
     expect(await codeOf(dialAnonymously(stranger.transport, address))).toBe('Unauthorized');
-    expect(() => observed({ authority: '' })).toThrow('PEM');
+    expect(() => observed({ authority: 'ca.pem' })).toThrow('PEM');
   });
 
   test('has little time and few bytes until it is admitted', async () => {

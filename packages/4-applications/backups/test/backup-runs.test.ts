@@ -5,7 +5,6 @@ import { LocalCluster } from '@flotilla/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
 import { archivedObject, type BackupSettings, listPoints, type ObjectStore, OUTPUT_LIMITS } from '../src/internal.js';
-import type { BackupNotes } from '../src/schedule/backup-notes.js';
 import { HeldRecord, lockForWriting, readState } from '../src/schedule/backup-record.js';
 import { BackupRuns } from '../src/schedule/backup-runs.js';
 import { keyIdOf } from '../src/schedule/backup-settings.js';
@@ -20,7 +19,6 @@ interface WriterOptions extends Partial<BackupSettings> {
   readonly store?: Partial<ObjectStore>;
   /** The keys of the other members. */
   readonly others?: readonly (string | undefined)[];
-  readonly notes?: Partial<BackupNotes>;
 }
 
 async function scene() {
@@ -45,7 +43,7 @@ async function scene() {
   const statuses = client.admin.statuses.bind(client.admin);
   const asked = vi.spyOn(client.admin, 'statuses');
   /** A member that has just got the lock. A series lasts two days, and is kept for three. */
-  async function writer({ key, store, others = [], notes, ...more }: WriterOptions = {}) {
+  async function writer({ key, store, others = [], ...more }: WriterOptions = {}) {
     asked.mockImplementation(async (options) => {
       const [own] = (await statuses(options)).filter((answer) => answer.reachable);
       const fakes = others.map((encryptionKey, at) => {
@@ -56,7 +54,7 @@ async function scene() {
       return [own!, ...fakes];
     });
     const state = await readState(client, signal);
-    const record = new HeldRecord({ ...state, notes: { ...state.notes, ...notes } }, { client, lock, runtime, signal });
+    const record = new HeldRecord(state, { client, lock, runtime, signal });
     const runs = new BackupRuns({
       settings: {
         place: { ...place, encryptionKey: key, store: { ...place.store, ...store } },
@@ -104,24 +102,12 @@ test('a member does not continue a series with a key that most members have repl
   expect(paths(/point$/)).toHaveLength(2);
 });
 
-test('a new series needs the key of the others, and follows an encrypted one without a key only on purpose', async () => {
+test('a new series needs the key of the others', async () => {
   const { writer, series } = await scene();
   await expect((await writer({ key: 'typo', others: ['key'] })).runs.run()).rejects.toMatchObject(KEY_REFUSAL);
   await (await writer({ key: 'key' })).runs.run();
-  await expect((await writer()).runs.run()).rejects.toMatchObject(KEY_REFUSAL);
-  expect(series()).toHaveLength(1);
-  await (await writer({ mayDropEncryption: true })).runs.run();
+  await (await writer()).runs.run();
   expect(series()).toHaveLength(2);
-});
-
-test('the encrypted folder of a predecessor demands a key, and that of a stranger does not', async () => {
-  const { writer, objects } = await scene();
-  const other = memoryPlace('key');
-  await other.addIndex(other.seriesAt(1), 1, 100);
-  for (const [path, object] of other.objects) objects.set(path, object);
-  const formers = [{ to: undefined, folder: other.seriesAt(1).path.split('/')[0]! }];
-  await expect((await writer({ notes: { formers } })).runs.run()).rejects.toMatchObject(KEY_REFUSAL);
-  await expect((await writer()).runs.run()).resolves.toBe(true);
 });
 
 test('a cluster that finds the index of a copy moves to a new folder, and leaves the old one alone', async () => {

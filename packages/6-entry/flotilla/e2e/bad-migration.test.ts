@@ -33,7 +33,7 @@ async function scene() {
             .map(({ item }) => item),
       },
     });
-    const [folder, backups] = [join(path, 'data'), { to: join(path, 'backups') }];
+    const [folder, backups] = [join(path, 'data'), { to: join(path, 'backups'), unencrypted: true }];
     return replicate({ machines: { shop, counter }, numGroups: 2, folder, listen, backups, onFailed() {} });
   };
   let member: Awaited<ReturnType<typeof start>> | undefined;

@@ -32,7 +32,7 @@ test.for(SERVERS)('on $name, a point that was taken now is restored by its local
   };
   const json = async (...words: string[]) => JSON.parse((await flotilla(...words, '--json')).stdout);
   {
-    const backups = { to, credentials: s3.credentials };
+    const backups = { to, credentials: s3.credentials, unencrypted: true };
     await using member = await serve({ numGroups: 2, folder: join(home.path, 'lost'), listen, backups });
     const client = await member.client();
     await Promise.all(Array.from({ length: 500 }, (_, key) => client.put(`${key}`, randomBytes(1_000))));

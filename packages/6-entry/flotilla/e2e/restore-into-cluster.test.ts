@@ -14,7 +14,13 @@ test('keys and an instance go back to a point after a question, and the printed 
   await using home = await temporaryFolder();
   const [to, listen] = [join(home.path, 'backups'), `ws://127.0.0.1:${await freePort()}`];
   const folder = join(home.path, 'data');
-  await using member = await replicate({ machines: { order }, numGroups: 2, folder, listen, backups: to });
+  await using member = await replicate({
+    machines: { order },
+    numGroups: 2,
+    folder,
+    listen,
+    backups: { to, unencrypted: true },
+  });
   const { command, args } = commandLine('node', [], COMMAND);
   const flotilla = (...words: string[]) =>
     new Subprocess(command, [...args, ...words], { cwd: home.path, env: { FLOTILLA_ENDPOINTS: listen } }).ended;

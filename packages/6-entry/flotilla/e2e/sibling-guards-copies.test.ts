@@ -92,7 +92,7 @@ async function scene() {
 
 test('effects wait after each restore of a cluster, and none is lost', async () => {
   const { at, sent, mailServer, start, flotilla, untilSent } = await scene();
-  const original = await start('original', { backups: at('backups') });
+  const original = await start('original', { backups: { to: at('backups'), unencrypted: true } });
   for (const kind of KINDS) await original.member.machine(kind).of('a').mail(kind);
   await untilSent(2);
   await writeFile(at('file'), backup(original.member));
@@ -183,7 +183,11 @@ test('effects wait in a tenant or an instance from the backup of another cluster
 test('each way of replacing a tenant or an instance first takes a point', async () => {
   const { at, start } = await scene();
   const http = `http://127.0.0.1:${await freePort()}`;
-  const { member, run } = await start('data', { backups: at('backups'), http, httpApi: 'local' });
+  const { member, run } = await start('data', {
+    backups: { to: at('backups'), unencrypted: true },
+    http,
+    httpApi: 'local',
+  });
   for (const kind of KINDS) await member.machine(kind).of('a').note('old');
   const shops = member.machine('shop');
   await shops.copyTo(at('a.sqlite'), { key: 'a' });
@@ -215,7 +219,10 @@ test('each way of replacing a tenant or an instance first takes a point', async 
 
 test('a bulk copy shares one point, also at a full quota, and nothing is replaced if no point can be taken', async () => {
   const { at, start } = await scene();
-  const { member, client, points } = await start('data', { backups: at('backups'), quotaBytes: 500_000 });
+  const { member, client, points } = await start('data', {
+    backups: { to: at('backups'), unencrypted: true },
+    quotaBytes: 500_000,
+  });
   const shops = member.machine('shop');
   await shops.of('a').note('old');
   await shops.copyTo(at('a.sqlite'), { key: 'a' });

@@ -1,5 +1,12 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { checkOptions, FLAG, invalidArgument, invalidConfig } from '@flotilla/errors/internal';
+import {
+  checkNoneUnset,
+  checkOptions,
+  FLAG,
+  type GuardedOptions,
+  invalidArgument,
+  invalidConfig,
+} from '@flotilla/errors/internal';
 import type { Credentials } from '@flotilla/node';
 import { transportsOf } from '@flotilla/node';
 import { bundleTransport, processName, readCredentials, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
@@ -24,6 +31,10 @@ export interface ConnectOptions extends ConnectedClientOptions {
 }
 
 const OWN_OPTIONS = ['tls', 'spiffeServers', 'allowPlain'];
+const GUARDED: GuardedOptions = {
+  tls: "show no certificate, and trust the system's authorities",
+  spiffeServers: 'check only the host names of servers',
+};
 
 /**
  * Connects to a cluster through any of its nodes. Give several addresses if you can: one that answers is enough. One
@@ -40,6 +51,7 @@ export async function connect(
   endpoints: string | readonly string[],
   given: ConnectOptions = {},
 ): Promise<FlotillaClient> {
+  checkNoneUnset(given, GUARDED);
   checkOptions(given, { allowPlain: FLAG });
   const { tls, spiffeServers, allowPlain = false, ...options } = given;
   // Visitors must not learn the names of each other's computers.
@@ -62,7 +74,7 @@ export async function connect(
   const newTransports = () =>
     isWorkerd() && tls === undefined
       ? [webSocketClientTransport(allowPlain ? { plainOffLoopback: 'i-know-this-is-insecure' } : {})]
-      : transportsOf({ tls: credentials, authority, allowPlain });
+      : transportsOf({ tls: credentials, allowPlain, ...(authority !== undefined && { authority }) });
   return connectBy(newTransports, endpoints, options, OWN_OPTIONS);
 }
 

@@ -5,6 +5,7 @@ import { freePort } from '@flotilla/fleet';
 import { afterAll, expect, test } from 'vitest';
 import {
   connect,
+  defineMachine,
   MultiRaft,
   openNodeStorage,
   RaftNode,
@@ -46,6 +47,24 @@ test.each<[string, () => Promise<unknown>]>([
   ['got "node"', () => LocalCluster.start(wrong({ node: 1 }))],
 ])('a bad argument is refused: %s', async (message, call) => {
   await expect(call()).rejects.toMatchObject({ code: 'InvalidArgument', message: expect.stringContaining(message) });
+});
+
+const typed = defineMachine({ initial: () => ({}), commands: { touch: () => 1 } });
+const OF_MEMBERS = ['tls', 'tlsCa', 'tlsCert', 'tlsKey', 'spiffeMembers'];
+const OF_SERVERS = [...OF_MEMBERS, 'allowedHosts', 'visitorQuotaBytes'];
+
+test.each<[string, readonly string[], (option: object) => Promise<unknown>]>([
+  ['serve', OF_SERVERS, (option) => serve({ folder, listen, ...option })],
+  ['a typed member', OF_SERVERS, (option) => replicate({ ...member, machine: typed, ...option })],
+  ['a member of one group', OF_MEMBERS, (option) => replicate({ ...member, ...option })],
+  ['a member of many groups', OF_MEMBERS, (option) => replicate({ folder, listen, machine: () => echo, ...option })],
+  ['connect', ['tls', 'spiffeServers'], (option) => connect(listen, option)],
+  ['webSocketTransport', ['tls', 'authority', 'challenging'], async (option) => webSocketTransport(option)],
+])('%s refuses the options that open something if a variable is not set', async (_, names, call) => {
+  for (const key of names) {
+    for (const value of [undefined, ''])
+      await expect(call({ [key]: value })).rejects.toMatchObject({ code: 'InvalidConfig', details: { key } });
+  }
 });
 
 test('a node made without any runtime option refuses bad proposals and keeps working', async () => {

@@ -31,7 +31,7 @@ export interface BackupNotes {
   readonly formers: readonly FormerFolder[];
   /** False if this cluster or a predecessor has made backups without notes, so that `formers` may lack folders. */
   readonly knowsAllFormers: boolean;
-  /** Whether the last point was encrypted. Before the first one, that of the predecessor counts. */
+  /** Whether the last point, or else that of the predecessor, was encrypted. Members of 0.11 read it. */
   readonly wasEncrypted: boolean;
   /** When all series were last checked for lost objects, in ms since 1970. */
   readonly checkedMs: number;

@@ -10,7 +10,7 @@ import { type BackupState, type HeldRecord, isForeign } from './backup-record.js
 import { type BackupsReport, type BackupSettings, keyIdOf, type LogBackups } from './backup-settings.js';
 import { checkListed } from './check-listed.js';
 import { type ClockReading, clockOffsetMs } from './clock-offset.js';
-import { markPredecessors, refuseIfEncrypted } from './predecessors.js';
+import { markPredecessors } from './predecessors.js';
 import { deleteSeries, type ListedSeries, planPruning, type Pruning } from './prune.js';
 import { SeriesChecks, UPKEEP_RETRY_MS } from './series-checks.js';
 
@@ -106,7 +106,7 @@ export class BackupRuns {
         this.#giveUpSeries(error);
       }
     }
-    await this.#checkKeyForNewSeries();
+    this.#checkKeyForNewSeries();
     const { settings, record, runtime } = this.#parts;
     const { folder, number } = record.current;
     const name = seriesName({ number: number + 1, timeMs: this.#timeMs(), token: randomToken(runtime) });
@@ -155,11 +155,8 @@ export class BackupRuns {
   }
 
   /** One member with a missing or mistyped key must not write points that are open to all, or readable by nobody. */
-  async #checkKeyForNewSeries(): Promise<void> {
-    const { settings, signal } = this.#parts;
+  #checkKeyForNewSeries(): void {
     if (2 * this.#othersWithAnotherKey > this.#others.length) throw keyOfMinority();
-    if (settings.place.encryptionKey === undefined && settings.mayDropEncryption !== true)
-      await refuseIfEncrypted(settings.place, this.#state, signal);
   }
 
   /** Members may have different names for one store. So it is another one only if it also lacks the last point. */

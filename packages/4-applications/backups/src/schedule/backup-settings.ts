@@ -9,8 +9,6 @@ export interface BackupSettings {
   readonly everyMs: number;
   readonly retention: Retention;
   readonly limits: OutputLimits;
-  /** Whether the member may write without a key what was encrypted before. */
-  readonly mayDropEncryption?: boolean;
 }
 
 export type LogBackups = (level: 'info' | 'warn', event: `backup.${string}`, fields: Record<string, unknown>) => void;

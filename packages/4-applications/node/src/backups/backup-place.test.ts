@@ -37,12 +37,16 @@ test.each([
 });
 
 test.each<object>([
+  { unencrypted: false },
+  { unencrypted: undefined, encryptionKey: undefined },
+  { serverSideEncryption: undefined },
+  { serverSideEncryption: 'aws:kms', kmsKeyId: undefined },
   { serverSideEncryption: 'aes' },
   { serverSideEncryption: 'AES256', kmsKeyId: 'alias/a' },
   { serverSideEncryption: 'aws:kms', kmsKeyId: 'a\nb' },
   { serverSideEncryption: 'AES256', to: 'folder' },
 ])('the options %j are refused', (options) => {
-  const given = { to: 'https://s3.example.com/bucket', credentials, ...options } as BackupsOptions;
+  const given = { to: 'https://s3.example.com/bucket', credentials, unencrypted: true, ...options } as BackupsOptions;
   expect(() => backupSettingsOf(given, '')).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
 });
 

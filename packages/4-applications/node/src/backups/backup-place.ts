@@ -51,17 +51,18 @@ export function backupAccessFromEnvironment(env: Readonly<Record<string, string 
   const [accessKeyId, secretAccessKey, encryptionKey] = [
     read('accessKeyId'),
     read('secretAccessKey'),
-    // An empty key is refused later. Taken as unset, it would turn the encryption off in silence.
+    // An empty key is refused later, as any key that is too short.
     env[VARIABLES.encryptionKey],
   ];
-  if (accessKeyId === undefined && secretAccessKey === undefined) return { encryptionKey };
+  const key = encryptionKey === undefined ? {} : { encryptionKey };
+  if (accessKeyId === undefined && secretAccessKey === undefined) return key;
   if (accessKeyId === undefined)
     throw invalidConfig(VARIABLES.accessKeyId, `is needed with ${VARIABLES.secretAccessKey}`);
   if (secretAccessKey === undefined)
     throw invalidConfig(VARIABLES.secretAccessKey, `is needed with ${VARIABLES.accessKeyId}`);
   return {
     credentials: { accessKeyId, secretAccessKey, sessionToken: read('sessionToken'), region: read('region') },
-    encryptionKey,
+    ...key,
   };
 }
 

@@ -1,10 +1,11 @@
 import { isAbsolute, relative, sep } from 'node:path';
 import { type BackupSettings, OUTPUT_LIMITS, retentionOf } from '@flotilla/backups/internal';
 import { knownOptions } from '@flotilla/cluster/internal';
-import { invalidConfig, isRecord } from '@flotilla/errors/internal';
+import { checkNoneUnset, type GuardedOptions, invalidConfig, isRecord } from '@flotilla/errors/internal';
 import { type BackupAccess, backupPlaceOf, isBucketLocation, withBucketOptions } from './backup-place.js';
+import { BACKUP_VARIABLES } from './backup-variables.js';
 
-/** The option `backups`. Give all members the same. */
+/** The option `backups`. Give all members the same. It needs either `encryptionKey` or `unencrypted`. */
 export interface BackupsOptions extends BackupAccess {
   /**
    * The URL of an S3-compatible bucket, such as `https://s3.example.com/bucket/shop`, or a folder that all members
@@ -16,14 +17,19 @@ export interface BackupsOptions extends BackupAccess {
   /** For how many days a point can be restored (default 7; from 1 to 3,650). */
   readonly keepDays?: number | undefined;
   /** Asks the bucket to encrypt each object, for a bucket whose policy demands that. It is independent of the key. */
-  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse' | undefined;
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse';
   /** The id, ARN or alias of the key for `aws:kms` (default: the key that the bucket chooses). */
-  readonly kmsKeyId?: string | undefined;
-  /** Confirms that backups go on without `encryptionKey`, although those before them were encrypted. */
+  readonly kmsKeyId?: string;
+  /** Stores the backups without `encryptionKey`, so that all who can read the store can read the data. */
   readonly unencrypted?: boolean | undefined;
 }
 
 const ENCRYPTIONS: readonly unknown[] = ['AES256', 'aws:kms', 'aws:kms:dsse'];
+
+const GUARDED: GuardedOptions = {
+  serverSideEncryption: "use the bucket's own default",
+  kmsKeyId: 'let the bucket choose the key',
+};
 
 const NUMBERS = {
   everyMs: { fallback: 15 * 60_000, least: 1_000, most: 7 * 86_400_000 },
@@ -36,10 +42,9 @@ const NUMBERS = {
  * @param dataFolder Absolute; empty if the member has none
  * @throws {FlotillaError} InvalidConfig
  */
-export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolder: string): BackupSettings {
-  const options = typeof given === 'string' || given instanceof URL ? { to: given } : given;
+export function backupSettingsOf(options: BackupsOptions, dataFolder: string): BackupSettings {
   if (!isRecord(options as unknown))
-    throw invalidConfig('backups', 'must be a folder, or an object with the option to');
+    throw invalidConfig('backups', 'must be an object, such as { to, encryptionKey } or { to, unencrypted: true }');
   knownOptions('backups.', options, [
     'to',
     'credentials',
@@ -49,6 +54,7 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
     'unencrypted',
     ...Object.keys(NUMBERS),
   ]);
+  checkNoneUnset(options, GUARDED, 'backups.');
   const { to, credentials, encryptionKey, unencrypted = false } = options;
   if (typeof unencrypted !== 'boolean') throw invalidConfig('backups.unencrypted', 'must be true or false');
   if (unencrypted && encryptionKey !== undefined)
@@ -62,7 +68,17 @@ export function backupSettingsOf(given: BackupsOptions | string | URL, dataFolde
       'must not be within the data folder, since it would be lost together with that folder',
     );
   const [everyMs, keepDays] = [numberOf(options, 'everyMs'), numberOf(options, 'keepDays')];
-  return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS, mayDropEncryption: unencrypted };
+  if (encryptionKey === undefined && !unencrypted) throw missingKey();
+  return { place, everyMs, retention: retentionOf(keepDays), limits: OUTPUT_LIMITS };
+}
+
+/** The command cannot tell a variable that was forgotten from a key that is not wanted. */
+function missingKey(): Error {
+  return invalidConfig(
+    'backups.encryptionKey',
+    `is not set, so the backups would be clear text. Give a key (${BACKUP_VARIABLES.encryptionKey} for the command), ` +
+      'or choose clear text with unencrypted: true (--backup-unencrypted)',
+  );
 }
 
 function putHeadersOf({ to, serverSideEncryption, kmsKeyId }: BackupsOptions): Record<string, string> {

@@ -180,7 +180,7 @@ test.each([
 test('uploads ask for server-side encryption with signed headers, and other requests do not', async () => {
   const { bucket } = await bucketStore();
   const options = { to: bucket.url, credentials: MOCK_KEYS, serverSideEncryption: 'aws:kms', kmsKeyId: 'a/b' } as const;
-  const { store } = backupSettingsOf(options, '').place;
+  const { store } = backupSettingsOf({ ...options, unencrypted: true }, '').place;
   await store.put('a', BYTES, signal);
   await store.get('a', signal);
   expect(bucket.requests[0]?.headers).toMatchObject({

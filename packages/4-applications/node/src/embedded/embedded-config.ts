@@ -1,9 +1,11 @@
 import { join, resolve } from 'node:path';
 import {
   check,
+  checkNoneUnset,
   checkOptions,
   FLAG,
   FUNCTION,
+  type GuardedOptions,
   invalidConfig,
   LIST,
   oneOf,
@@ -40,6 +42,14 @@ const RULES: Rules = {
   logFormat: oneOf('text', 'json'),
 };
 
+const WITHOUT_TLS = 'run without certificates, where every local caller has all rights';
+const GUARDED: GuardedOptions = {
+  tls: WITHOUT_TLS,
+  spiffeMembers: 'judge certificates by their names, and not by SPIFFE ids',
+};
+/** Beside `tls`, these open nothing. */
+const GUARDED_FILES: GuardedOptions = { tlsCa: WITHOUT_TLS, tlsCert: WITHOUT_TLS, tlsKey: WITHOUT_TLS };
+
 /** The names in `EmbeddedOptions`. */
 export const EMBEDDED_OPTION_NAMES: readonly string[] = [...Object.keys(RULES), 'storage', 'tls', 'logger'];
 
@@ -49,6 +59,8 @@ export const EMBEDDED_OPTION_NAMES: readonly string[] = [...Object.keys(RULES), 
  * @throws {FlotillaError} InvalidArgument, InvalidConfig
  */
 export function embeddedConfig(options: EmbeddedOptions, spiffe: SpiffePolicy | undefined): Omit<ServerConfig, 'node'> {
+  checkNoneUnset(options, GUARDED);
+  if (options.tls === undefined) checkNoneUnset(options, GUARDED_FILES);
   checkOptions(options, RULES);
   checkParts(options);
   const { storage, transports, tlsReloadMs = spiffe && SVID_RELOAD_MS } = options;

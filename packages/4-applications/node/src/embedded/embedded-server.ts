@@ -62,9 +62,9 @@ export interface ServeOptions
   readonly historyVersions?: number;
   /**
    * Backs up the cluster at intervals into a bucket or a shared folder, and stores only what has changed (default: no
-   * backups). A path alone stands for `{ to: path }`.
+   * backups).
    */
-  readonly backups?: BackupsOptions | string | URL | undefined;
+  readonly backups?: BackupsOptions | undefined;
   /** Replaces parts of the rebalancer. Give all servers the same: it runs on the leader of group 0. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   /**

@@ -36,7 +36,7 @@ export async function replicateBytes(options: ReplicateOptions): Promise<GroupNo
   record('members', options.members);
   record('machine', options.machine);
   // This form of `replicate` reports a missing file under the key `tls`. A disk that is yet to be mounted may bring it.
-  if (options.tls !== undefined && options.dataMount === undefined) await readCredentials(options.tls);
+  if (options.tls && options.dataMount === undefined) await readCredentials(options.tls);
   const { members, machine, ...rest } = options;
   const addresses: ReadonlyMap<number, string> = isMap(members)
     ? members

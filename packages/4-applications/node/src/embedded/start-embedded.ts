@@ -2,9 +2,11 @@ import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotil
 import { groupStopped, knownOptions, whenVoting } from '@flotilla/cluster/internal';
 import {
   check,
+  checkNoneUnset,
   checkOptions,
   FLAG,
   FUNCTION,
+  type GuardedOptions,
   invalidConfig,
   isFlotillaError,
   LIST,
@@ -44,6 +46,10 @@ const RULES: Rules = {
   rebalancerParts: FUNCTION,
   onEvent: FUNCTION,
 };
+const GUARDED: GuardedOptions = {
+  allowedHosts: 'accept any host name beyond loopback',
+  visitorQuotaBytes: 'let holders of tokens use the whole quota',
+};
 /** The default. Such a cluster does not split its groups, and each further group costs processor time. */
 const GROUPS_WITH_DATABASES = 16;
 /** These are checked where they are read. */
@@ -54,6 +60,7 @@ type PartsOf = (lifecycle: ServerLifecycle) => ProgramParts;
 
 /** Checks the options of `serve`, and starts a server of a cluster inside this program. */
 export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = () => ({})): Promise<StartedNode> {
+  checkNoneUnset(options, GUARDED);
   const config = serverConfig(withLists(options));
   return await startInProgram(options, config, async (program) => {
     const start = (current: ServerConfig): Promise<StartedNode> => {

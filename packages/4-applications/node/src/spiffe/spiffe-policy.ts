@@ -14,7 +14,7 @@ export interface SpiffeOptions {
   /**
    * The servers of the cluster, which also administer. The id replaces the check of the host and the pin of the key.
    */
-  readonly spiffeMembers?: string | readonly string[] | undefined;
+  readonly spiffeMembers?: string | readonly string[];
   /** Clients that read, write and administer. */
   readonly spiffeAdmins?: string | readonly string[] | undefined;
   /** Clients that read and write. */
@@ -52,7 +52,9 @@ export class SpiffePolicy {
   }
 
   /** Undefined without any of the settings. @throws {FlotillaError} InvalidConfig */
-  static ofServer(options: SpiffeOptions): SpiffePolicy | undefined {
+  static ofServer(options: { readonly [Name in keyof SpiffeOptions]?: SpiffeOptions[Name] | undefined }):
+    | SpiffePolicy
+    | undefined {
     const { spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders } = options;
     const settings = { spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders };
     const isUnset = Object.values(settings).every((value) => value === undefined);

@@ -1,4 +1,4 @@
-import { invalidConfig } from '@flotilla/errors/internal';
+import { checkNoneUnset, invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { ProofVerifier, Transport, TransportEvent, TransportLimits } from '@flotilla/transport';
 import { type PageHttp, webSocketTransportWithHttp } from '@flotilla/transport-ws/internal';
@@ -30,7 +30,7 @@ export interface TransportSettings {
   /** PEM contents. Without them, only plain connections on loopback are possible, and `wss:` with a token. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   /** For a client with a token and without `tls`: the only authority that it trusts (default: those of the system). */
-  readonly authority?: string | undefined;
+  readonly authority?: string;
   readonly allowPlain: boolean;
   readonly allowedOrigins?: readonly string[];
   /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */
@@ -51,6 +51,7 @@ export interface CertifiedTransport extends Transport {
 
 /** Creates the WebSocket transport. With `spiffe`, the authorities must be those that it trusts. */
 export function webSocketTransportOf(settings: TransportSettings, spiffe?: SpiffePolicy): CertifiedTransport {
+  if (settings.tls === undefined) checkNoneUnset(settings, { authority: "trust the system's authorities" });
   const { tls, authority, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
   const options = {
     runtime: systemRuntime,

@@ -164,7 +164,9 @@ async function writeMachines() {
   const { member, client } = await inCluster(library.replicate, 'machines', {
     machine: account(library, level, () => new Promise(() => undefined)),
     ...(level >= 9 && { machines: { shop: (await load('sqlite')).defineDatabase(shop) } }),
-    ...(level >= 10 && { backups: { to: 'machines.automatic', ...(level === 10 && { everyMs: 3_000 }) } }),
+    ...(level >= 10 && {
+      backups: { to: 'machines.automatic', ...(level === 10 ? { everyMs: 3_000 } : { unencrypted: true }) },
+    }),
   });
   // Release 0.10 takes points only by its schedule.
   const takePoint = () => (level === 10 ? sleep(10_000) : client.admin.backupNow(PATIENT));

@@ -182,7 +182,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} cannot store its data'
-          description: Its disk is full, hangs or has failed, or its data folder was removed. Its /readyz?verbose says which.
+          description: Its disk is full, hangs or has failed, or its data folder was removed. flotilla status says which.
       - alert: FlotillaFollowerLags
         expr: max by (job, peer) (flotilla_peer_lag_entries) > 10000
         for: 10m

@@ -101,7 +101,8 @@ export class GroupNode extends RaftNode implements GroupServer {
   }
 
   #groupCheck(): ReadinessCheck {
-    const problem = (this.#parts.failure() ?? this.#diskFull)?.message;
+    // A program shows this to anybody, and the message may quote its data.
+    const problem = (this.#parts.failure() ?? this.#diskFull)?.code;
     if (problem !== undefined) return { name: 'groups', ok: false, detail: problem };
     const { leader } = this.status();
     if (leader === undefined) return { name: 'groups', ok: false, detail: 'no leader is known' };

@@ -19,6 +19,7 @@ import {
 import { backupSettingsOf } from '../backups/backups-option.js';
 import { closeInOrder } from '../close-in-order.js';
 import { parseAllowedHosts } from '../http/http-address.js';
+import { publicReadiness } from '../http/public-status.js';
 import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { EmbeddedServer, ServeOptions } from './embedded-server.js';
@@ -100,7 +101,7 @@ export function embeddedServerOf(started: StartedNode): EmbeddedServer {
   return {
     node,
     ready: waitingForStart('ready', ready, readiness),
-    readiness,
+    readiness: () => publicReadiness(readiness()),
     client: waitingForStart('client', client, readiness),
     reloadCertificates: async () => reloader?.reload(),
     stop,

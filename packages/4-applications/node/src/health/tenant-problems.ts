@@ -107,10 +107,9 @@ function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => s
               ),
             ]),
         ...slow.map(({ key, name: call, forMs }) => {
-          const tenant = key === null ? 'without a key' : shown(key);
           return problem(
             'tenant_slow',
-            `${shown(call)} has been running for ${timeText(forMs)} on the tenant ${tenant}${of}, on ${name}`,
+            `${shown(call)} has been running for ${timeText(forMs)} on ${tenantText(key)}${of}, on ${name}`,
             where,
           );
         }),
@@ -121,4 +120,10 @@ function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => s
 
 function tenants(count: number): string {
   return `${count} ${count === 1 ? 'tenant' : 'tenants'}`;
+}
+
+/** The public status has no keys. */
+function tenantText(key: string | null | undefined): string {
+  if (key === undefined) return 'a tenant';
+  return `the tenant ${key === null ? 'without a key' : shown(key)}`;
 }

@@ -1,12 +1,18 @@
+import type { DroppedBackups } from '@flotilla/backups/internal';
 import type { NodeReport } from '@flotilla/client';
 import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster';
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { backupStanding } from '../health/backup-problems.js';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { SEVERITIES } from '../health/problem.js';
 import type { HostStatus } from '../server/open-node.js';
 
-/** The body of `/status`: this node's own view, which needs no leader. */
-export type ServerStatus = NodeStatus & HostStatus & { readonly health: ClusterHealth };
+/** A server's own view, which needs no leader. */
+export type OwnReport = NodeStatus &
+  HostStatus & { readonly machines?: MachinesReport; readonly droppedBackups?: DroppedBackups };
+
+/** The body of `/status`: the permitted fields of that view, and the health that follows from them. */
+export type ServerStatus = OwnReport & { readonly health: ClusterHealth };
 
 /** The health of the cluster as one server sees it. */
 export function ownHealth(report: NodeReport): ClusterHealth {

@@ -78,7 +78,7 @@ export async function startHttp(
     answer(request, response, source, processMetrics).catch((error: unknown) => {
       source.failed(error);
       if (!response.headersSent) response.writeHead(500, { 'content-type': PLAIN });
-      response.end(`internal error: ${printable((error as Error).message)}\n`);
+      response.end('internal error; see the log\n');
     });
   });
   discardUnreadBodies(server);

@@ -12,6 +12,7 @@ import { backupMetric, healthMetric } from './host-status.js';
 import { parseHttpAddress } from './http-address.js';
 import { type HttpEndpoint, type HttpSource, startHttp } from './http-server.js';
 import { DiskSpace, nodeMetrics } from './node-metrics.js';
+import { publicReadiness, WITHHELD } from './public-status.js';
 
 /** HTTP answers before the node is open. */
 interface StartingServer {
@@ -38,7 +39,7 @@ export async function startNodeHttp(
   const disk = config.dataFolder === '' ? undefined : new DiskSpace(config.dataFolder, systemRuntime);
   const source: HttpSource = {
     livenessProblem: () => livenessProblem(server.open()?.node, config),
-    readiness: () => server.readiness().checks,
+    readiness: () => publicReadiness(server.readiness()).checks,
     status: () => {
       const open = server.open();
       return open && statusOf(open);
@@ -57,6 +58,5 @@ export async function startNodeHttp(
 
 function livenessProblem(node: ClusterNode | undefined, config: ServerConfig): string | undefined {
   if (node === undefined || (config.rejoinAfterRemoval && isRemoved(node))) return undefined;
-  const { lifecycle } = node;
-  return lifecycle.phase === 'failed' ? `the node failed: ${lifecycle.reason}` : undefined;
+  return node.lifecycle.phase === 'failed' ? `the node failed: ${WITHHELD}` : undefined;
 }

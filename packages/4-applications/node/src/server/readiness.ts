@@ -1,13 +1,13 @@
 import type { ReadinessCheck } from '@flotilla/cluster';
 import { machineStatus } from '@flotilla/kv/internal/endpoint';
-import { healthCheck, ownHealth, type ServerStatus } from '../http/host-status.js';
+import { healthCheck, type ServerStatus } from '../http/host-status.js';
+import { publicStatus } from '../http/public-status.js';
 import { memoryCheck } from './data-memory.js';
 import type { OpenNode } from './open-node.js';
 
 /** The body of `/status`. */
 export function statusOf(open: OpenNode): ServerStatus {
-  const status = { ...open.node.status(), ...machineStatus(open.groups), ...open.hostStatus() };
-  return { ...status, health: ownHealth(status) };
+  return publicStatus({ ...open.node.status(), ...machineStatus(open.groups), ...open.hostStatus() });
 }
 
 /** The checks without which a server should get no request. */

@@ -13,7 +13,7 @@ import {
   unprovenMax,
   withPort,
 } from '@flotilla/transport/internal';
-import { asError } from '@flotilla/transport/internal/multiplex';
+import { asError, invalidOption } from '@flotilla/transport/internal/multiplex';
 import { ALPN, type QuicAddress, WEB_TRANSPORT_PATH } from './address.js';
 import { CloseCode } from './close-codes.js';
 import { type CheckedOptions, sessionLimits } from './options.js';
@@ -60,16 +60,19 @@ export class QuicListener implements Listener {
   /** Binds the port and starts listening. @throws {FlotillaError} AddressInUse, InvalidConfig */
   static async listen(address: QuicAddress, options: ListenerOptions): Promise<QuicListener> {
     const sessions = await bind(address, address.port, options.checked, options.tls);
-    const listener = new QuicListener(address, options, sessions);
     // On `quic:`, TLS keeps all others out if it requires certificates.
     const admitsVisitors = address.mode === 'webtransport' || !options.tls.clientCertificatesRequired;
     if (admitsVisitors && sessions.mayMisdeliver === true) {
-      options.checked.warn(
-        `${listener.address} may send replies for a client that has just left to one that has just come. ` +
-          'Use wss:, or run the server on Linux, and on Deno with --allow-net for all hosts and --allow-sys=networkInterfaces',
-      );
+      const problem =
+        `${withPort(address.parsed, sessions.address.port)} may send replies for a client that has just left to one that has just come. ` +
+        'Use wss:, or run the server on Linux, and on Deno with --allow-net for all hosts and --allow-sys=networkInterfaces';
+      if (!isLoopbackAddress(sessions.address.hostname)) {
+        await sessions.close();
+        throw invalidOption('address', problem);
+      }
+      options.checked.warn(problem);
     }
-    return listener;
+    return new QuicListener(address, options, sessions);
   }
 
   get address(): string {

@@ -50,7 +50,8 @@ export interface QuicTransportOptions extends CarrierOptions {
    */
   readonly proofs?: ProofVerifier;
   /**
-   * Called if a listener that anybody can reach may give one client the bytes of another (default: a console warning).
+   * Called if a listener on loopback may give one client the bytes of another (default: a console warning). Beyond
+   * loopback, such a listener does not start.
    */
   readonly warn?: (text: string) => void;
   /**

@@ -49,3 +49,14 @@ test.for([
   await transport.listen(`${scheme}://127.0.0.1:0`, listening);
   expect(warn).toHaveBeenCalledTimes(warnings);
 });
+
+test('a listener for wt: that may misdeliver does not start beyond loopback', async ({ skip }) => {
+  skip(process.platform !== 'linux', 'the relay exists only on Linux');
+  await using transport = quicTransport(patientOptions({ tls }));
+  const listening = { handshake: new TestHandshake('listener'), accept: () => undefined };
+  await transport.listen('wt://0.0.0.0:0', listening);
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  onTestFinished(() => void Object.defineProperty(process, 'platform', { value: 'linux' }));
+  await expect(transport.listen('wt://0.0.0.0:0', listening)).rejects.toMatchObject({ code: 'InvalidConfig' });
+  await transport.listen('quic://0.0.0.0:0', listening);
+});

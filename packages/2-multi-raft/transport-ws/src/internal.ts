@@ -3,3 +3,4 @@ export { descriptorsForClients, hasLastDescriptor, hasPeerDescriptor } from './d
 export type { IdentifyPeer } from './options.js';
 export { demandUpgrade, discardBody, discardUnreadBodies, type PageHttp } from './page-http.js';
 export { webSocketTransportWithHttp } from './web-socket-transport.js';
+export { type Arrival, hasProxyHeader, namesOwnAddress } from './direct-request.js';

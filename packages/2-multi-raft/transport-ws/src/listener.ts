@@ -20,6 +20,7 @@ import { WebSocketServer } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';
 import { hasLastDescriptor, hasPeerDescriptor } from './descriptors.js';
+import { hasProxyHeader, namesLocalAlias, namesOwnAddress } from './direct-request.js';
 import { helloIn, selectedProtocol } from './early-hello.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { demandUpgrade, discardUnreadBodies, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
@@ -42,8 +43,6 @@ const UNPROVEN_BYTES_MAX = HANDSHAKE_BYTES_MAX + 1024;
 const UNPROVEN_PROOF_BYTES_MAX = ANONYMOUS_BYTES_MAX + 64;
 /** For plain HTTP requests, in ms. Proxies commonly keep an idle connection for a minute. */
 const HTTP_TIMEOUTS = { requestTimeout: 30_000, keepAliveTimeout: 65_000, connectionsCheckingInterval: 5_000 };
-/** Headers that proxies add to a request. */
-const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
 const NO_PROOFS: ProofVerifier = {
   verify: () => {
     throw unauthorized('this server has no certificates, so it cannot verify a proof; connect with a token');
@@ -57,6 +56,8 @@ export interface ListenerOptions {
   readonly clientCertificatesRequired: boolean;
   /** Diallers need a proof or a token instead of a TLS certificate. */
   readonly challenging: boolean;
+  /** Other plain addresses that may lead to this listener. */
+  readonly aliases: readonly WebSocketAddress[];
   readonly listening: ListenOptions;
   readonly http: PageHttp | undefined;
   /** Called once, when it has stopped. */
@@ -69,8 +70,12 @@ interface Refusal {
   readonly headers?: string;
 }
 
+const FORWARDED =
+  'a plain listener takes only connections to its own address, since it gives them all rights. ' +
+  'Dial that address, or let the forwarder lead to a listener for pages (--listen-pages)';
+
 /** A refusal whose reason the dialler repeats in its error. The text may quote the certificate. */
-function certificateRefusal(text: string): Refusal {
+function explainedRefusal(text: string): Refusal {
   const reason = text.replaceAll(/[^ -~]/g, '?');
   return { status: '403 Forbidden', reason, headers: `${REFUSAL_HEADER}: ${reason}\r\n` };
 }
@@ -234,13 +239,29 @@ export class WebSocketListener implements Listener {
   }
 
   #upgrade(request: IncomingMessage, socket: Socket): void {
+    const { checked, aliases } = this.#options;
+    const trustsOnlyLocal = this.#trustsCallers && checked.allowPlain === undefined;
+    if (!trustsOnlyLocal || namesOwnAddress(request, this.#address.parsed.host)) return this.#admit(request, socket);
+    void namesLocalAlias(request, aliases, checked).then((isLocal) => {
+      if (socket.destroyed) return;
+      if (isLocal) this.#admit(request, socket);
+      else this.#refuse(socket, explainedRefusal(FORWARDED));
+    });
+  }
+
+  /** Whether it takes every connection for a local one, and gives it all rights. */
+  get #trustsCallers(): boolean {
+    return !this.#address.secure && !this.#options.challenging;
+  }
+
+  #admit(request: IncomingMessage, socket: Socket): void {
     const refusal = this.#refusalOf(request, socket);
     if (refusal !== undefined) return this.#refuse(socket, refusal);
     let remote: RemoteIdentity;
     try {
       remote = this.#remote(socket);
     } catch (error) {
-      return this.#refuse(socket, certificateRefusal(reasonOf(toFlotillaError(error))));
+      return this.#refuse(socket, explainedRefusal(reasonOf(toFlotillaError(error))));
     }
     // The hellos get their own time, since they take further round trips.
     this.#pending.add(socket);
@@ -275,14 +296,13 @@ export class WebSocketListener implements Listener {
       if (!showed && clientCertificatesRequired) return { status: '403 Forbidden', reason: 'no certificate' };
       if (showed && !authorized) {
         const fault = dateFault(socket as TLSSocket, checked.runtime.wallClock()) ?? String(authorizationError);
-        return certificateRefusal(`certificate refused: ${fault}`);
+        return explainedRefusal(`certificate refused: ${fault}`);
       }
       if (showedAuthority(socket as TLSSocket)) {
-        return certificateRefusal('certificate refused: it belongs to an authority (CA:TRUE)');
+        return explainedRefusal('certificate refused: it belongs to an authority (CA:TRUE)');
       }
     }
-    // Such a listener takes every connection for a local one, and gives it all rights.
-    if (!this.#address.secure && !challenging && Object.keys(request.headers).some((name) => PROXY_HEADER.test(name))) {
+    if (this.#trustsCallers && hasProxyHeader(request)) {
       return { status: '403 Forbidden', reason: 'a proxy may only forward to a listener for pages (--listen-pages)' };
     }
     const { origin } = request.headers;

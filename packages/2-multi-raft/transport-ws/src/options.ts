@@ -39,6 +39,11 @@ export interface WebSocketTransportOptions extends CarrierOptions {
   /** Allows `ws:` to other computers. Anyone on the path can read and forge the data. */
   readonly plainOffLoopback?: PlainOffLoopback;
   /**
+   * Further `ws:` addresses on loopback under which the listeners are dialled, such as a name or a local proxy. Without
+   * `plainOffLoopback`, a plain listener refuses diallers of any address but these and its own.
+   */
+  readonly aliases?: readonly string[];
+  /**
    * Origins of the pages that may connect to listeners (default none: any request with an Origin is refused). Write the
    * origins of web views as they send them (`capacitor://localhost`). `null` means pages without an origin, and any
    * sandboxed page on the web can send that. `http://localhost:*` stands for any port.
@@ -89,6 +94,7 @@ const OPTION_NAMES: readonly (keyof WebSocketTransportOptions)[] = [
   'tls',
   'authority',
   'plainOffLoopback',
+  'aliases',
   'allowedOrigins',
   'challenging',
   'proofs',
@@ -106,7 +112,7 @@ const INSECURE = 'i-know-this-is-insecure';
  */
 export type IdentifyPeer = (certificate: Uint8Array, side: 'dialled' | 'accepted') => TlsIdentity;
 
-/** The header in which a listener says why `IdentifyPeer` refused the dialler. */
+/** The header in which a listener says why it refused the dialler. */
 export const REFUSAL_HEADER = 'flotilla-refusal';
 
 export interface CheckedOptions extends MultiplexOptions {

@@ -52,18 +52,20 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
   readonly schemes: readonly string[] = ['ws:', 'wss:'];
   readonly #options: CheckedOptions;
   readonly #challenging: ReadonlySet<string>;
+  readonly #aliases: readonly WebSocketAddress[];
   readonly #http: PageHttp | undefined;
   #tls: CheckedTls | undefined;
 
   constructor(
     options: CheckedOptions,
-    { tls, challenging = [] }: WebSocketTransportOptions,
+    { tls, challenging = [], aliases = [] }: WebSocketTransportOptions,
     http: PageHttp | undefined,
   ) {
     super(options);
     this.#http = http;
     this.#options = options;
     this.#challenging = new Set(challenging.map((address) => webSocketAddress(address).url));
+    this.#aliases = aliases.map(dialledAddress).filter(({ secure }) => !secure);
     if (tls !== undefined && options.authority !== undefined) throw invalidOption('authority', 'contradicts tls');
     if (options.authority !== undefined) checkAuthority(options.authority);
     if (tls !== undefined) this.#tls = { given: tls, material: tlsMaterial(tls) };
@@ -82,6 +84,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
         tls: address.secure ? this.#tls?.material : undefined,
         clientCertificatesRequired: this.#tls?.given.clientCertificates !== 'optional' && !challenging,
         challenging,
+        aliases: this.#aliases,
         listening: options,
         http: challenging ? this.#http : undefined,
         stopped: (stopped) => this.endpoints.listeners.delete(stopped),

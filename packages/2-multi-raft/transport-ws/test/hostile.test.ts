@@ -257,7 +257,7 @@ describe('requests that are not for Flotilla', () => {
     const other = connect(Number(port), hostname);
     other.on('error', () => other.destroy());
     other.write(
-      `GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: chat\r\n\r\n`,
+      `GET / HTTP/1.1\r\nHost: ${hostname}:${port}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: chat\r\n\r\n`,
     );
     const answer = await new Promise<Buffer>((resolve) => other.once('data', resolve));
     expect(answer.toString('latin1')).toContain('400');

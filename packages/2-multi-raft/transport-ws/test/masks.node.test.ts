@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { dial, listen, observed } from './sides.js';
 
 test('a client masks each frame with another key (RFC 6455, 5.3)', async () => {
-  await using server = observed();
+  await using server = observed({ plainOffLoopback: 'i-know-this-is-insecure' });
   const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
   const chunks: Buffer[] = [];
   await using proxy = createServer((socket) => {

@@ -16,6 +16,8 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
   /** Whether it has all rights if it shows no token. */
   isTrusted(): boolean;
+  /** Set if other requests need no token here: a sentence that says which. */
+  readonly whoIsTrusted?: string | undefined;
   /** @param name In lower case */
   header(name: string): string | undefined;
   /** Rejects with `bodyTooLarge`, or if the sender is too slow. */

@@ -31,7 +31,8 @@ export class Visitors {
       return new Visitor(this.client, this.runtime, gate);
     }
     if (!/^Bearer$/i.test(header) && request.isTrusted()) return this.#trusted;
-    throw unauthorized('this request needs a token, in the header "Authorization: Bearer TOKEN"');
+    const others = request.whoIsTrusted === undefined ? '' : `. ${request.whoIsTrusted}`;
+    throw unauthorized(`this request needs a token, in the header "Authorization: Bearer TOKEN"${others}`);
   }
 }
 

@@ -41,6 +41,8 @@ const members = await Promise.all(
       listen,
       folder: join(folder.path, `${at}`),
       electionTimeoutMs: 2_000,
+      // Visitors come through a forwarder that records their bytes.
+      allowPlain: true,
     }),
   ),
 );

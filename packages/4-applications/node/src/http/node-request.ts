@@ -87,6 +87,11 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     if (this.#reply === undefined) this.#gone?.abort(notReady('the server is stopping; ask another one'));
   }
 
+  get whoIsTrusted(): string | undefined {
+    if (!this.#trustsLocal) return undefined;
+    return "Only requests from this computer to the server's own address and port need none, and not through a proxy";
+  }
+
   isTrusted(): boolean {
     return this.#trustsLocal && isLocalRequest(this.#incoming);
   }

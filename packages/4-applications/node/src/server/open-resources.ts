@@ -13,7 +13,7 @@ import { type TransportSettings, webSocketTransportOf } from '../transports/web-
 import { listenerConnectionsOf } from './connection-limits.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkDataFolder, checkMount } from './preconditions.js';
-import type { ServerConfig } from './server-config.js';
+import { builtInAddresses, type ServerConfig } from './server-config.js';
 import { readServerIdentity, type TlsResources } from './tls.js';
 
 /** What a node stands on, whether it has one group or many. */
@@ -53,6 +53,8 @@ export async function openResources(
     tls: identity?.tls,
     proofs,
     listenPages: config.listenPages,
+    // A seed may be a name that stands for this server.
+    aliases: builtInAddresses(config, [...(config.node.advertise ?? []), ...config.node.seeds]),
     pageHttp,
     allowPlain: config.allowPlain,
     allowedOrigins: config.allowedOrigins,

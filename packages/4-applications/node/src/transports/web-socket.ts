@@ -37,6 +37,8 @@ export interface TransportSettings {
   readonly proofs?: ProofVerifier | undefined;
   /** Listeners for pages. */
   readonly listenPages?: readonly string[];
+  /** Addresses besides those of the listeners under which this server may be dialled. */
+  readonly aliases?: readonly string[];
   readonly pageHttp?: PageHttp | undefined;
   readonly limits?: Partial<TransportLimits>;
   readonly observe?: (event: TransportEvent) => void;
@@ -56,6 +58,7 @@ export function webSocketTransportOf(settings: TransportSettings, spiffe?: Spiff
   const options = {
     runtime: systemRuntime,
     allowedOrigins,
+    aliases: (settings.aliases ?? []).filter((address) => /^ws:/i.test(address)),
     limits: settings.limits ?? {},
     ...(tls === undefined ? {} : { tls }),
     ...(observe === undefined ? {} : { observe }),

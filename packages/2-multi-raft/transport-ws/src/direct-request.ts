@@ -1,0 +1,47 @@
+// A plain listener gives all rights to its callers, because they are on this computer. A forwarder makes a stranger
+// look like one of them, but the request still names the address that the stranger has dialled.
+import type { IncomingMessage } from 'node:http';
+import { isLoopbackAddress } from '@flotilla/transport';
+import type { WebSocketAddress } from './address.js';
+import type { CheckedOptions } from './options.js';
+import { resolveHost } from './resolve.js';
+
+/** Headers that proxies add to a request. */
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
+
+/** The parts of a request that show which way it came. */
+export type Arrival = Pick<IncomingMessage, 'headers'> & {
+  readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
+};
+
+export function hasProxyHeader({ headers }: Pick<Arrival, 'headers'>): boolean {
+  return Object.keys(headers).some((name) => PROXY_HEADER.test(name));
+}
+
+/**
+ * Whether a request names the loopback address and the port at which it has arrived.
+ *
+ * @param ownName The host of the listener's address
+ */
+export function namesOwnAddress({ headers, socket }: Arrival, ownName?: string): boolean {
+  const url = URL.parse(`ws://${headers.host ?? ''}`);
+  if (url === null || Number(url.port || 80) !== socket.localPort) return false;
+  const { hostname } = url;
+  if (hostname === ownName || /(^|\.)localhost\.?$/.test(hostname)) return true;
+  // IPv6 has one loopback address, with several spellings.
+  if (hostname.startsWith('[')) return isLoopbackAddress(hostname.slice(1, -1));
+  return hostname === socket.localAddress?.replace(/^::ffff:/, '') && isLoopbackAddress(hostname);
+}
+
+/** Whether a request names one of these addresses, and that address is on loopback. Never rejects. */
+export async function namesLocalAlias(
+  { headers }: Arrival,
+  aliases: readonly WebSocketAddress[],
+  options: CheckedOptions,
+): Promise<boolean> {
+  const named = URL.parse(`ws://${headers.host ?? ''}`)?.host;
+  const alias = aliases.find(({ url }) => URL.parse(url)?.host === named);
+  if (alias === undefined) return false;
+  const [lookup] = await Promise.allSettled([resolveHost(alias, options)]);
+  return lookup.status === 'fulfilled';
+}

@@ -95,7 +95,8 @@ async function timeNewKey(build: Build, plan: Plan): Promise<number[]> {
 
 /** Each client is new, and knows one address. */
 async function timeDistantClient(build: Build, plan: Plan): Promise<Pick<Times, 'connect' | 'lock'>> {
-  await using servers = await startServers(GROUPS, build.program);
+  // The clients come through forwarders, which a plain listener otherwise refuses.
+  await using servers = await startServers(GROUPS, build.program, 'spread', 'node', { allowPlain: true });
   await using links = new LongLinks(plan.clientMs);
   await links.open(servers.endpoints);
   await delay(REST_MS);

@@ -21,13 +21,14 @@ export async function startServers(
   program?: string,
   leaders: Leaders = 'spread',
   runtime: RuntimeName = 'node',
+  settings: { readonly allowPlain?: boolean } = {},
 ): Promise<Fleet> {
   const servers = await Fleet.start((await temporaryFolder()).path, {
     groups,
     program,
     runtimes: [runtime],
     ...(runtime === 'node' && { nodeFlags: ['--import', PROBE], ipc: true }),
-    settings: { logLevel: 'error' },
+    settings: { logLevel: 'error', ...settings },
     perServer: (number) => (leaders === 'together' ? { label: [`host=${number}`], leaderPreference: ['host=1'] } : {}),
   });
   try {

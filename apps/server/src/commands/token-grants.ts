@@ -8,7 +8,7 @@ import { flagOf } from '../config/setting.js';
 const VERBS = ['read', 'write', 'lock'] as const;
 /** The values of `--all`. */
 export const ALL_CHOICES: readonly string[] = [...VERBS, 'instances'];
-const NAME_FLAGS = [...VERBS, 'instances', 'instancePrefixes'] as const;
+const NAME_FLAGS = ['read', 'write', 'lock', 'instances', 'instancePrefixes'] as const;
 
 /** The flags that say what a token allows. */
 export interface GrantFlags extends Partial<Record<(typeof NAME_FLAGS)[number], readonly string[]>> {

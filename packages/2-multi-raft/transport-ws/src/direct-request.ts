@@ -2,9 +2,9 @@
 // look like one of them, but the request still names the address that the stranger has dialled.
 import type { IncomingMessage } from 'node:http';
 import { isLoopbackAddress } from '@flotilla/transport';
-import type { WebSocketAddress } from './address.js';
+import { type WebSocketAddress, webSocketAddress } from './address.js';
 import type { CheckedOptions } from './options.js';
-import { resolveHost } from './resolve.js';
+import { hasNetPermission, resolveHost } from './resolve.js';
 
 /** Headers that proxies add to a request. */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
@@ -33,15 +33,28 @@ export function namesOwnAddress({ headers, socket }: Arrival, ownName?: string):
   return hostname === socket.localAddress?.replace(/^::ffff:/, '') && isLoopbackAddress(hostname);
 }
 
-/** Whether a request names one of these addresses, and that address is on loopback. Never rejects. */
+/**
+ * Whether a request names one of the aliases, or a host name with the listener's port, and that address is on
+ * loopback here. Never rejects.
+ */
 export async function namesLocalAlias(
-  { headers }: Arrival,
+  { headers, socket }: Arrival,
   aliases: readonly WebSocketAddress[],
   options: CheckedOptions,
 ): Promise<boolean> {
-  const named = URL.parse(`ws://${headers.host ?? ''}`)?.host;
-  const alias = aliases.find(({ url }) => URL.parse(url)?.host === named);
-  if (alias === undefined) return false;
-  const [lookup] = await Promise.allSettled([resolveHost(alias, options)]);
-  return lookup.status === 'fulfilled';
+  try {
+    const named = new URL(`ws://${headers.host ?? ''}`).host;
+    const alias = aliases.find(({ url }) => new URL(url).host === named);
+    const address = alias ?? webSocketAddress(`ws://${named}`);
+    const { kind, host } = address.parsed;
+    const isOtherName = kind === 'name' && address.port === socket.localPort;
+    // A stranger must not make Deno ask its user for a permission.
+    if (alias === undefined && !(isOtherName && (options.resolve !== undefined || hasNetPermission(host))))
+      return false;
+    await resolveHost(address, options);
+    return true;
+  } catch {
+    // The address is malformed, unknown, or beyond loopback.
+    return false;
+  }
 }

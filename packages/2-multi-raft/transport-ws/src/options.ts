@@ -39,8 +39,8 @@ export interface WebSocketTransportOptions extends CarrierOptions {
   /** Allows `ws:` to other computers. Anyone on the path can read and forge the data. */
   readonly plainOffLoopback?: PlainOffLoopback;
   /**
-   * Further `ws:` addresses on loopback under which the listeners are dialled, such as a name or a local proxy. Without
-   * `plainOffLoopback`, a plain listener refuses diallers of any address but these and its own.
+   * Further `ws:` addresses on loopback under which the listeners are dialled, such as that of a local proxy.
+   * Without `plainOffLoopback`, a plain listener refuses diallers of any address but these and its own.
    */
   readonly aliases?: readonly string[];
   /**

@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { codeOf, dial, listen, observed } from './sides.js';
 
 const LISTEN = 'ws://127.0.0.1:0';
-const onLoopback: WebSocketTransportOptions['resolve'] = async () => [{ address: '127.0.0.1', family: 4 }];
-const elsewhere: WebSocketTransportOptions['resolve'] = async () => [{ address: '192.0.2.1', family: 4 }];
+const onLoopback: NonNullable<WebSocketTransportOptions['resolve']> = async () => [{ address: '127.0.0.1', family: 4 }];
+const elsewhere: NonNullable<WebSocketTransportOptions['resolve']> = async () => [{ address: '192.0.2.1', family: 4 }];
 
 /** Passes bytes on unchanged, to the port that `target` gives. Resolves to its own port. */
 async function startForwarder(target: () => number): Promise<number> {
@@ -25,7 +25,7 @@ async function startForwarder(target: () => number): Promise<number> {
 }
 
 test.each<[string, (address: string) => WebSocketTransportOptions, boolean]>([
-  ['a plain listener', () => ({}), false],
+  ['a plain listener', () => ({ resolve: onLoopback }), false],
   ['a listener whose alias is beyond loopback', (address) => ({ aliases: [address], resolve: elsewhere }), false],
   ['a listener whose alias is on loopback', (address) => ({ aliases: [address], resolve: onLoopback }), true],
   ['a listener that is open to all', () => ({ plainOffLoopback: 'i-know-this-is-insecure' }), true],
@@ -38,11 +38,12 @@ test.each<[string, (address: string) => WebSocketTransportOptions, boolean]>([
   else expect(await codeOf(dial(client.transport, address))).toBe('Unauthorized');
 });
 
-test('a plain listener refuses another port, and another name with its own port', async () => {
-  await using server = observed();
+test('a plain listener refuses another port, and a name of another computer with its own port', async () => {
+  await using server = observed({ resolve: (host) => (host === 'db.test' ? onLoopback : elsewhere)(host) });
   const port = Number(new URL((await listen(server.transport, LISTEN)).address).port);
   await using client = observed({ resolve: onLoopback });
   for (const address of [`ws://127.0.0.1:${await startForwarder(() => port)}`, `ws://db.example:${port}`])
     expect(await codeOf(dial(client.transport, address))).toBe('Unauthorized');
-  for (const host of ['127.0.0.1', 'localhost', 'app.localhost']) await dial(client.transport, `ws://${host}:${port}`);
+  for (const host of ['127.0.0.1', 'localhost', 'app.localhost', 'db.test'])
+    await dial(client.transport, `ws://${host}:${port}`);
 });

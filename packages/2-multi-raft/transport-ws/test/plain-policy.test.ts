@@ -72,7 +72,7 @@ describe('plain WebSocket is for loopback only', () => {
         return [{ address: asked.length === 1 ? '127.0.0.1' : '192.0.2.1', family: 4 }];
       },
     });
-    await using other = observed();
+    await using other = observed({ resolve: async () => [{ address: '127.0.0.1', family: 4 }] });
     const { address } = await listen(other.transport, 'ws://127.0.0.1:0');
     const port = new URL(address).port;
     const { remote } = await dial(side.transport, `ws://rebinding.example:${port}`);

@@ -57,7 +57,11 @@ test.each<[string, readonly string[], (option: object) => Promise<unknown>]>([
   ['serve', OF_SERVERS, (option) => serve({ folder, listen, ...option })],
   ['a typed member', OF_SERVERS, (option) => replicate({ ...member, machine: typed, ...option })],
   ['a member of one group', OF_MEMBERS, (option) => replicate({ ...member, ...option })],
-  ['a member of many groups', OF_MEMBERS, (option) => replicate({ folder, listen, machine: () => echo, ...option })],
+  [
+    'a member of many groups',
+    OF_MEMBERS,
+    (option) => replicate({ folder, listen, machine: () => ({ ...echo }), ...option }),
+  ],
   ['connect', ['tls', 'spiffeServers'], (option) => connect(listen, option)],
   ['webSocketTransport', ['tls', 'authority', 'challenging'], async (option) => webSocketTransport(option)],
 ])('%s refuses the options that open something if a variable is not set', async (_, names, call) => {

@@ -38,7 +38,7 @@ test('no route without a token shows a key, a row or the text of an error, and a
       http: `http://${http}`,
       httpApi: 'token',
       numGroups: 1,
-      onTimerFailed: () => void timerFailures++,
+      onTimerFailed: () => timerFailures++,
       log: () => undefined,
     });
   };

@@ -54,7 +54,7 @@ export async function openResources(
     proofs,
     listenPages: config.listenPages,
     // A seed may be a name that stands for this server.
-    aliases: builtInAddresses(config, [...(config.node.advertise ?? []), ...config.node.seeds]),
+    aliases: builtInAddresses(config, [...(config.node.advertise ?? []), ...(config.node.seeds ?? [])]),
     pageHttp,
     allowPlain: config.allowPlain,
     allowedOrigins: config.allowedOrigins,

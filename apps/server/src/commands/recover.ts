@@ -6,9 +6,11 @@ import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
+import { PLACE_HELP, SECRETS_HELP } from '../backup/restore-flags.js';
 import { confirmed, json, line, printResult, warn } from '../output/print.js';
 import { groupsIn } from '../recovery/recovered-groups.js';
 import { CLOCK_BEHIND, recoveryText, TOKENS_END } from '../recovery/recovery-text.js';
+import { savedAccessIn } from '../recovery/saved-access.js';
 
 /** In the data folder: a line of JSON for each recovery. */
 const LOG_FILE = 'recoveries.log';
@@ -18,6 +20,7 @@ interface RecoverCommandOptions {
   readonly yes?: boolean;
   readonly startLostGroupsEmpty?: boolean;
   readonly keepTokens?: boolean;
+  readonly backups?: string;
   readonly json?: boolean;
 }
 
@@ -28,8 +31,10 @@ export function recoverCommand(): Command {
     .requiredOption('--data-folder <folder>', 'data folder of the server; nothing may run on it')
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'start groups empty if this server has no replica of them')
+    .option('--backups <place>', `${PLACE_HELP}: keys and certificates that they know to be gone stay so`)
     .option('--keep-tokens', 'accept tokens from before the recovery, also those whose revocation this server missed')
     .option('--json', 'print JSON')
+    .addHelpText('after', SECRETS_HELP)
     .action((options: RecoverCommandOptions) => recover({ ...options, dataFolder: resolve(options.dataFolder) }));
 }
 
@@ -53,6 +58,9 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
     ]);
     return;
   }
+  const { backups } = options;
+  const savedAccess =
+    backups === undefined ? undefined : await savedAccessIn(backups, report.clusterId, options.json === true);
   if (options.json !== true) process.stdout.write(`${recoveryText(report, dataFolder)}\n`);
   if (options.json !== true && recovery.hasTokenKeys && options.keepTokens !== true) line(TOKENS_END);
   if (!(await confirmed('Recover the cluster from this node alone?', options))) {
@@ -64,6 +72,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
   const clusterId = await recovery.recover({
     startLostGroupsEmpty,
     keepTokens: options.keepTokens,
+    savedAccess,
     replayed: (group) => {
       const store = groups.machine(group)?.store;
       highest = Math.max(highest, store?.revision ?? 0);

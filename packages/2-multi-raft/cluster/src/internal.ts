@@ -93,3 +93,4 @@ export type { ProgramNeeds } from './control-plane/node/program-needs.js';
 export { SessionExpiry } from './host/session/session-expiry.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';
+export type { SavedAccess } from './control-plane/recovery/recovered-access.js';

@@ -8,6 +8,7 @@ import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
 import { SESSION_GENERATIONS } from '../src/control-plane/leaders/known-generations.js';
 import { QUOTA_REPORT } from '../src/control-plane/members/full-members.js';
 import { type AccessChange, EMPTY_ACCESS } from '../src/control-plane/metadata/access-state.js';
+import { DroppedSubjects } from '../src/control-plane/metadata/dropped-subjects.js';
 import type { TopologyChange } from '../src/control-plane/metadata/cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
@@ -233,6 +234,11 @@ const GOLDEN = [
     'state with a key mark',
     { ...EMPTY_METADATA, hasDatabases: true, keyMarks: new Map([[4, 'revoke']]) },
     '0c000000000004010000008508010000800800[00*1024]0100000000000000000101040100000000',
+  ),
+  state(
+    'state with dropped subjects',
+    { ...EMPTY_METADATA, access: { ...EMPTY_ACCESS, dropped: new DroppedSubjects(300) } },
+    '04000000000004010000008508010000800800[00*1024]0100000000000000ac02808010[00*262144]',
   ),
   splitCommand('fork', { kind: 'fork', split }, '80030200ff07'),
   splitCommand('release', { kind: 'release', child: 3 }, '8103'),

@@ -24,6 +24,8 @@ export interface TokenState {
   readonly keys: ReadonlyMap<string, StoredKey>;
   /** Tokens of a subject that were issued up to this time are revoked. */
   readonly subjects: ReadonlyMap<string, number>;
+  /** The same for subjects that have made room in that list. It may mistake another subject for one of them. */
+  readonly dropped?: { readonly upToMs: number; mayHave(subject: string): boolean };
   /** The same for all subjects. */
   readonly revokedUpToMs: number;
 }
@@ -56,7 +58,11 @@ export function tokenVerifier(
     const known = state();
     if (known?.keys.has(keyId) !== true) return unauthorized('the key that signed the token was removed');
     if (issuedAtMs <= (known.subjects.get(subject) ?? 0)) return unauthorized('the token was revoked');
-    return issuedAtMs <= known.revokedUpToMs ? issuedTooEarly(known.revokedUpToMs) : undefined;
+    const { revokedUpToMs, dropped } = known;
+    if (issuedAtMs <= revokedUpToMs)
+      return issuedTooEarly(revokedUpToMs, 'by a restore, a recovery or a rotation of keys');
+    const isDropped = dropped !== undefined && issuedAtMs <= dropped.upToMs && dropped.mayHave(subject);
+    return isDropped ? issuedTooEarly(dropped.upToMs, 'as its subject matches an old revocation') : undefined;
   }
 
   async function verify(text: string): Promise<VerifiedToken> {
@@ -87,12 +93,9 @@ export function tokenVerifier(
 }
 
 /** Its subject may be innocent, so a client with a token function fetches a new token and goes on. */
-function issuedTooEarly(revokedUpToMs: number): FlotillaError {
-  return awaitsRenewal(
-    'token',
-    `the token was revoked with all that were issued up to ${new Date(revokedUpToMs).toISOString()}, since the ` +
-      'cluster was restored or recovered, or has dropped revocations of that time. Get a new token',
-  );
+function issuedTooEarly(upToMs: number, cause: string): FlotillaError {
+  const time = new Date(upToMs).toISOString();
+  return awaitsRenewal('token', `the token was revoked ${cause}. Get a new one, issued after ${time}`);
 }
 
 /** What stays true of a token for as long as its key is the same. */

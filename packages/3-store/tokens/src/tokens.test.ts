@@ -126,6 +126,14 @@ test('a client may renew a token that was revoked with all others, but not one o
   expect(tokens.map((token) => awaitsToken(verifier.revocation(token)))).toEqual([false, true]);
 });
 
+test('a dropped revocation ends earlier tokens of its subject, and no others', async () => {
+  const { state, sign, verifier } = server();
+  const tokens = [await verifier.verify(await sign()), await verifier.verify(await sign({ subject: 'bob' }))];
+  Object.assign(state, { dropped: { upToMs: state.nowMs++, mayHave: (subject: string) => subject === 'ada' } });
+  tokens.push(await verifier.verify(await sign()));
+  expect(tokens.map((token) => verifier.revocation(token)?.code)).toEqual(['Unauthorized', undefined, undefined]);
+});
+
 test('a revocation ends earlier tokens of its subject, and no others', async () => {
   const { state, sign, verifier } = server();
   const tokens = [await verifier.verify(await sign()), await verifier.verify(await sign({ subject: 'bob' }))];

@@ -13,7 +13,7 @@ export interface KnownAccess {
   readonly isNewest: boolean;
 }
 
-/** Data may go back in time, but what was taken away since must not return. So a later point counts, if there is one. */
+/** Data may go back in time, but what was taken away must not return. So a later point counts, if there is one. */
 export async function knownAccess({ access, head }: BackupContent, source: string | ChosenPoint): Promise<KnownAccess> {
   const stored = typeof source === 'string' ? undefined : await source.newestAccess();
   if (stored === undefined) return { state: access, timeMs: head.time, isNewest: true };

@@ -1,7 +1,8 @@
+import { decode, encode } from '@flotilla/bytes/internal';
 import type { NodeInfo } from '@flotilla/routing';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { accessEntry, applyAccessEntry } from './access-changes.js';
-import type { AccessChange } from './access-state.js';
+import { ACCESS_STATE, type AccessChange } from './access-state.js';
 import { EMPTY_METADATA, type MetadataState } from './metadata-state.js';
 import { MetadataView } from './metadata-view.js';
 
@@ -57,16 +58,28 @@ test('below level 12 a full list refuses, as on the replicas of 0.11, and from t
   expect([access.subjects.size, access.revokedUpToMs, access.certificates.size]).toEqual([2_001, 0, 10_001]);
 });
 
-test('a full list drops only its oldest subject, and the time for all subjects covers it', () => {
+describe('a full list', () => {
   const name = (index: number): string => String(index).padStart(248, '0');
   const subjects = new Map(Array.from({ length: 2_048 }, (_, index) => [name(index), 5_000 - index]));
-  const { access } = apply({ ...FOUNDED, access: { ...FOUNDED.access, subjects } }, revoke('ada', 6_000));
-  expect([access.subjects.size, access.subjects.get('ada'), access.subjects.has(name(2_047))]).toEqual([
-    2_048,
-    6_000,
-    false,
-  ]);
-  expect(access.revokedUpToMs).toBe(5_000 - 2_047);
+  const full = apply({ ...FOUNDED, access: { ...FOUNDED.access, subjects } }, revoke('ada', 6_000));
+
+  test('moves only its oldest subject into the filter, and ends no token of another subject', () => {
+    const { subjects: listed, dropped, revokedUpToMs } = full.access;
+    expect([listed.size, listed.get('ada'), listed.has(name(2_047))]).toEqual([2_048, 6_000, false]);
+    expect([dropped?.mayHave(name(2_047)), dropped?.upToMs]).toEqual([true, 5_000 - 2_047]);
+    expect([dropped?.mayHave('bob'), revokedUpToMs]).toEqual([false, 0]);
+  });
+
+  test('keeps the filter in its stored form', () => {
+    expect(decode(ACCESS_STATE, encode(ACCESS_STATE, full.access)).dropped?.mayHave(name(2_047))).toBe(true);
+  });
+
+  test('drops the filter in a rotation, once the time for all subjects covers it', () => {
+    const rotated = (addedAtMs: number) =>
+      [addKey('a', 1), addKey('b', addedAtMs), { kind: 'remove-key', id: 'a' } as const].reduce(apply, full).access;
+    expect(rotated(2).dropped).toBeDefined();
+    expect([rotated(2_954).dropped, rotated(2_954).revokedUpToMs]).toEqual([undefined, 2_953]);
+  });
 });
 
 test('a removed pin is revoked for good, unless another member has it', () => {

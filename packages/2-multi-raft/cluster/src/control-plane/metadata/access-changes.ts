@@ -1,7 +1,8 @@
-import { utf8Encode } from '@flotilla/bytes/internal';
+import { sum, utf8Encode } from '@flotilla/bytes/internal';
 import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { isSpiffeId } from '@flotilla/routing/internal';
 import { type AccessChange, type AccessState, REVOCATION_LEVEL, withTokensRevoked } from './access-state.js';
+import { DroppedSubjects } from './dropped-subjects.js';
 import { applyChange, memberOf } from './metadata-changes.js';
 import type { AccessEntry } from './metadata-entry.js';
 import type { MetadataState } from './metadata-state.js';
@@ -54,16 +55,21 @@ function withinLimits(access: AccessState, kind: AccessEntry['kind'], change: Ac
   return access;
 }
 
-/** Drops as few revocations as it must, and the oldest ones, whose time ends the fewest tokens of other subjects. */
+/** Moves as few revocations as it must into the filter, and the oldest ones, whose time ends the fewest tokens. */
 function withRoomForSubjects(access: AccessState): AccessState {
-  let bytes = 0;
-  for (const [subject, atMs] of [...access.subjects].sort(([, one], [, other]) => other - one)) {
-    bytes += utf8Encode(subject).length + SUBJECT_OVERHEAD_BYTES;
-    if (bytes <= SUBJECT_BYTES_MAX) continue;
-    const subjects = new Map([...access.subjects].filter(([, revokedAtMs]) => revokedAtMs > atMs));
-    return { ...withTokensRevoked(access, atMs), subjects };
+  const bytesOf = (subject: string): number => utf8Encode(subject).length + SUBJECT_OVERHEAD_BYTES;
+  let excess = sum([...access.subjects.keys()], bytesOf) - SUBJECT_BYTES_MAX;
+  if (excess <= 0) return access;
+  const subjects = new Map(access.subjects);
+  const oldest: [string, number][] = [];
+  for (const [subject, atMs] of [...subjects].sort(([, one], [, other]) => one - other)) {
+    if (excess <= 0) break;
+    excess -= bytesOf(subject);
+    subjects.delete(subject);
+    if (atMs > access.revokedUpToMs) oldest.push([subject, atMs]);
   }
-  return access;
+  if (oldest.length === 0) return { ...access, subjects };
+  return { ...access, subjects, dropped: (access.dropped ?? new DroppedSubjects()).with(oldest) };
 }
 
 function changedState(state: MetadataState, change: AccessChange): MetadataState {
@@ -116,13 +122,14 @@ function withoutKey(access: AccessState, id: string): AccessState {
   if (!keys.delete(id)) return access;
   const oldestKeyMs = Math.min(...Array.from(keys.values(), ({ addedAtMs }) => addedAtMs));
   const subjects = new Map(access.subjects);
-  let { revokedUpToMs } = access;
+  const droppedMs = access.dropped?.upToMs ?? 0;
+  let revokedUpToMs = droppedMs < oldestKeyMs ? droppedMs : 0;
   for (const [subject, atMs] of subjects) {
     if (atMs >= oldestKeyMs) continue;
     subjects.delete(subject);
     revokedUpToMs = Math.max(revokedUpToMs, atMs);
   }
-  return { ...access, keys, subjects, revokedUpToMs };
+  return withTokensRevoked({ ...access, keys, subjects }, revokedUpToMs);
 }
 
 function withPins(state: MetadataState, change: AccessChange & { kind: 'pin' }): MetadataState {

@@ -1,6 +1,7 @@
 import { type Codec, list, mapOf, struct, union, utf8, varint } from '@flotilla/bytes/internal';
 import { isSpiffeId, SPIFFE_ID_BYTES_MAX } from '@flotilla/routing/internal';
 import { PINS } from './cluster-change.js';
+import { DROPPED_SUBJECTS, type DroppedSubjects } from './dropped-subjects.js';
 
 /** From this cluster level on, a removal revokes keys, and a revocation makes room for itself. */
 export const REVOCATION_LEVEL = 12;
@@ -18,7 +19,9 @@ export interface AccessState {
   readonly keys: ReadonlyMap<string, TokenKey>;
   /** Tokens of a subject that were issued up to this time are revoked. */
   readonly subjects: ReadonlyMap<string, number>;
-  /** The same for all subjects. It takes the place of the revocations that were dropped, or lost with a cluster. */
+  /** @internal The revocations that have made room in `subjects`. Only a cluster of level 12 has any. */
+  readonly dropped?: DroppedSubjects;
+  /** The same for all subjects. It covers the revocations that a rotation has dropped, or a lost cluster has had. */
   readonly revokedUpToMs: number;
   /** The pins of revoked keys of certificates, and the revoked SPIFFE ids. None is ever removed. */
   readonly certificates: ReadonlySet<string>;
@@ -31,13 +34,14 @@ export const EMPTY_ACCESS: AccessState = {
   certificates: new Set(),
 };
 
-export function isEmptyAccess({ keys, subjects, revokedUpToMs, certificates }: AccessState): boolean {
-  return keys.size + subjects.size + revokedUpToMs + certificates.size === 0;
+export function isEmptyAccess({ keys, subjects, dropped, revokedUpToMs, certificates }: AccessState): boolean {
+  return keys.size + subjects.size + revokedUpToMs + certificates.size === 0 && dropped === undefined;
 }
 
 /** Revokes the tokens of all subjects that were issued up to a time. */
-export function withTokensRevoked(access: AccessState, upToMs: number): AccessState {
-  return { ...access, revokedUpToMs: Math.max(access.revokedUpToMs, Math.floor(upToMs)) };
+export function withTokensRevoked({ dropped, ...access }: AccessState, upToMs: number): AccessState {
+  const revokedUpToMs = Math.max(access.revokedUpToMs, Math.floor(upToMs));
+  return { ...access, revokedUpToMs, ...(dropped !== undefined && dropped.upToMs > revokedUpToMs && { dropped }) };
 }
 
 export function hasRevokedIds({ certificates }: AccessState): boolean {
@@ -94,15 +98,15 @@ export const ACCESS_CHANGE: Codec<AccessChange> = union('change of access', {
   'pin-ids': [8, { node: varint, add: SPIFFE_IDS, remove: SPIFFE_IDS }],
 });
 
-const TOKENS = struct<Omit<AccessState, 'certificates'>>({
+const TOKENS = struct<Omit<AccessState, 'certificates' | 'dropped'>>({
   keys: mapOf(NAME, struct({ jwk: JWK, addedAtMs: varint })),
   subjects: mapOf(NAME, varint),
   revokedUpToMs: varint,
 });
 
 /**
- * It must be the last field of its message: revoked SPIFFE ids follow only if there are any, so that earlier releases
- * read every state without them.
+ * It must be the last field of its message: revoked SPIFFE ids and dropped subjects follow only if there are any, so
+ * that earlier releases read every state without them.
  */
 export const ACCESS_STATE: Codec<AccessState> = {
   write: (writer, access) => {
@@ -112,14 +116,17 @@ export const ACCESS_STATE: Codec<AccessState> = {
       writer,
       revoked.filter((pin) => !isSpiffeId(pin)),
     );
-    if (hasRevokedIds(access)) SPIFFE_IDS.write(writer, revoked.filter(isSpiffeId));
+    if (hasRevokedIds(access) || access.dropped !== undefined) SPIFFE_IDS.write(writer, revoked.filter(isSpiffeId));
+    if (access.dropped !== undefined) DROPPED_SUBJECTS.write(writer, access.dropped);
   },
   read: (reader) => {
     const tokens = TOKENS.read(reader);
     const pins = PINS.read(reader);
     if (reader.remaining === 0) return { ...tokens, certificates: new Set(pins) };
     const ids = SPIFFE_IDS.read(reader);
-    if (ids.length === 0 || !ids.every(isSpiffeId)) reader.fail('invalid list of revoked SPIFFE ids');
-    return { ...tokens, certificates: new Set([...pins, ...ids]) };
+    const dropped = reader.remaining === 0 ? undefined : DROPPED_SUBJECTS.read(reader);
+    if ((ids.length === 0 && dropped === undefined) || !ids.every(isSpiffeId))
+      reader.fail('invalid list of revoked SPIFFE ids');
+    return { ...tokens, ...(dropped && { dropped }), certificates: new Set([...pins, ...ids]) };
   },
 };

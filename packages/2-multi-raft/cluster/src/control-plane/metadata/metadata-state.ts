@@ -121,7 +121,7 @@ export interface MetadataState {
   readonly replacements: ReadonlyMap<number, number>;
   /** Once it is set, all replicas of data groups keep files, and no group is split. It is never cleared. */
   readonly hasDatabases: boolean;
-  /** By node. See `removed-keys.ts`. */
+  /** @internal By node. See `removed-keys.ts`. */
   readonly keyMarks: ReadonlyMap<number, KeyMark>;
 }
 

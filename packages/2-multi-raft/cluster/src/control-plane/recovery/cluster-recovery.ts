@@ -6,10 +6,10 @@ import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { finishStaged } from '../bootstrap/node-catalog.js';
-import { withTokensRevoked } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { type AccessOptions, recoveredAccess } from './recovered-access.js';
 import { RecoveredSplits } from './recovered-splits.js';
 import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
 import { checkpointIn, type RecoveryFolders, stateIn } from './state-on-disk.js';
@@ -29,11 +29,9 @@ export interface ClusterRecoveryOptions {
 }
 
 /** Options for `recover`. */
-export interface RecoverOptions {
+export interface RecoverOptions extends AccessOptions {
   /** Start groups of which this node holds nothing without data. Otherwise such a group makes the recovery fail. */
   readonly startLostGroupsEmpty?: boolean;
-  /** Tokens from before the recovery go on working, also those whose revocation this node has missed. */
-  readonly keepTokens?: boolean | undefined;
   /** Called with the state machine of each data group once it has the whole log, before its state is written. */
   readonly replayed?: (group: number, machine: StateMachine) => void;
 }
@@ -123,11 +121,7 @@ export class ClusterRecovery {
     const clusterId = nextIncarnation(replaces, (length) => runtime.randomBytes(length), runtime.wallClock?.());
     const { routing, staged } = await this.#stageDataGroups(options);
     const indexes = new Map([...routing.groups.keys()].map((group) => [group, this.#markOf(group).index]));
-    // The others may have revoked any token without this node.
-    const access = withTokensRevoked(
-      this.#state.access,
-      options.keepTokens === true ? 0 : (runtime.wallClock?.() ?? 0),
-    );
+    const access = recoveredAccess(this.#state.access, options, runtime.wallClock?.() ?? 0);
     const metadata = soleMemberState({ ...this.#state, clusterId, routing, access }, this.report.node, indexes);
     staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#userMachine)));
     const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));

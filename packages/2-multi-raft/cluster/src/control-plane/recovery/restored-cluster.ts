@@ -10,7 +10,7 @@ import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snaps
 import type { PinnedSnapshot } from '../../host/state-machine.js';
 import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
-import { type AccessState, EMPTY_ACCESS } from '../metadata/access-state.js';
+import { type AccessState, EMPTY_ACCESS, REVOCATION_LEVEL } from '../metadata/access-state.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
@@ -97,7 +97,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     ...EMPTY_METADATA,
     index: FIRST.index,
     clusterId,
-    level: SERVING_LEVEL,
+    level: access.dropped === undefined ? SERVING_LEVEL : REVOCATION_LEVEL,
     access,
     replicationFactor,
     topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),

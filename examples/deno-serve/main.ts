@@ -11,8 +11,13 @@ const { values: flags } = parseArgs({
     seeds: { type: 'string' },
   },
 });
-const { folder, listen, seeds = listen } = flags;
-const member = await replicate({ machine: show, folder, listen, seeds: seeds.split(',') });
+const { folder, listen, seeds } = flags;
+const member = await replicate({
+  machine: show,
+  folder,
+  listen,
+  ...(seeds !== undefined && { seeds: seeds.split(',') }),
+});
 
 async function answer(request: Request): Promise<Response> {
   const { pathname, searchParams } = new URL(request.url);

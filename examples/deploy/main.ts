@@ -4,7 +4,9 @@ import { createServer, type IncomingMessage } from 'node:http';
 import process from 'node:process';
 import { defineMachine, isFlotillaError, replicate } from 'flotilla';
 
-const { PORT = '8080', FOLDER = 'data', LISTEN = 'ws://127.0.0.1:7181', ADVERTISE = LISTEN, SEEDS, TLS } = process.env;
+const TRIAL = 'ws://127.0.0.1:7181';
+const { PORT = '8080', FOLDER = 'data', LISTEN = TRIAL, ADVERTISE = LISTEN, TLS } = process.env;
+const { SEEDS = '', FOUNDERS = '3' } = process.env;
 
 const machine = defineMachine({
   initial: () => ({ sold: 0 }),
@@ -19,7 +21,8 @@ const member = await replicate({
   folder: FOLDER,
   listen: LISTEN,
   advertise: [ADVERTISE],
-  ...(SEEDS !== undefined && { seeds: SEEDS.split(','), founders: 3 }),
+  // Only a trial on the default address runs alone. Anywhere else, a missing SEEDS is refused.
+  ...((SEEDS !== '' || LISTEN !== TRIAL) && { seeds: SEEDS.split(','), founders: Number(FOUNDERS) }),
   ...(TLS !== undefined && { tls: TLS }),
   // The process that this one replaces may need its whole grace before it frees the folder.
   startWaitMs: 30_000,

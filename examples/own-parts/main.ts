@@ -17,14 +17,14 @@ const { values: flags } = parseArgs({
     seeds: { type: 'string' },
   },
 });
-const { folder, listen, http, seeds = listen } = flags;
+const { folder, listen, http, seeds } = flags;
 
 const member = await replicate({
   machines: { counter },
   transports: [tcpTransport()],
   storage: await sqliteStorage(folder),
   listen,
-  seeds: seeds.split(','),
+  ...(seeds !== undefined && { seeds: seeds.split(',') }),
   http,
   httpApi: 'local',
 });

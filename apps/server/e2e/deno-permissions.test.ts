@@ -183,6 +183,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
         `--data-folder=${data}`,
         `--listen=ws://${net[0]}`,
         `--seeds=ws://${net[0]}`,
+        '--founders=1',
         `--http=http://${net[1]}`,
       ];
       const ran = await run(['serve', ...flags], { on: commandLine('deno', less) });

@@ -19,7 +19,18 @@ test.runIf(process.platform === 'linux')(
     const http = `http://127.0.0.1:${httpPort}`;
     const node = commandLine('node');
     const server = start(
-      ['serve', '--data-folder', join(folder.path, 'data'), '--listen', endpoint, '--seeds', endpoint, '--http', http],
+      [
+        'serve',
+        '--data-folder',
+        join(folder.path, 'data'),
+        '--listen',
+        endpoint,
+        '--seeds',
+        endpoint,
+        '--founders=1',
+        '--http',
+        http,
+      ],
       {
         cwd: folder.path,
         on: {

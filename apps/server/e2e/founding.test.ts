@@ -1,8 +1,9 @@
-import { rename, rm } from 'node:fs/promises';
+import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Fleet, freePorts, getIfUp, Server, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
+import { run } from './harness/program.js';
 
 let folder: TemporaryFolder;
 beforeAll(async () => {
@@ -51,6 +52,30 @@ describe('servers whose disks are missing', () => {
     await expectKept();
   });
 
+  test('are all moved to another disk, and go on', async () => {
+    for (const server of servers.list) await server.stop();
+    for (const { data } of servers.list) {
+      await rename(data, `${data}.away`);
+      await cp(`${data}.away`, data, { recursive: true });
+    }
+    const [first, ...others] = servers.list as [Server, ...Server[]];
+    for (const server of others) server.start();
+    await others[0]?.logs('storage.copied');
+    first.start();
+    await servers.settled();
+    await expectKept();
+  });
+
+  test('are not recovered while a majority answers', async () => {
+    const [first, second] = servers.list as [Server, Server];
+    for (const server of [first, second]) await server.stop();
+    const { stderr } = await run(['recover', '--data-folder', first.data, '--yes', '--json']);
+    expect(JSON.parse(stderr)).toMatchObject({ code: 'UnsafeMembershipChange' });
+    for (const server of [first, second]) server.start();
+    await servers.settled();
+    await expectKept();
+  });
+
   test('report that they wait for the others and then join them, even the smallest seed', async () => {
     // The smallest seed is the one that would bootstrap a cluster.
     const [first, ...others] = servers.list.toSorted((one, other) => (one.listen < other.listen ? -1 : 1)) as [
@@ -60,7 +85,7 @@ describe('servers whose disks are missing', () => {
     for (const server of servers.list) await server.stop();
     await rm(first.data, { recursive: true });
     first.start();
-    const reason = /2 of 3 seeds must say that they belong to no cluster.*No answer from ws:/;
+    const reason = /no answer from ws:/;
     const { text } = await until('the first seed says what it waits for', async () => {
       const answer = await getIfUp(`${first.http}/readyz?verbose`);
       return answer !== undefined && reason.test(answer.text) && answer;
@@ -81,7 +106,7 @@ test.each([
 ])('a server recognises itself among the seeds by %s', async (name, seed) => {
   const ports = await freePorts(2);
   const server = new Server({ folder: join(folder.path, name), ports, settings: { numGroups: 1 }, runtime: 'node' });
-  server.start({ seeds: [seed(ports[0] ?? 0)] });
+  server.start({ seeds: [seed(ports[0] ?? 0)], founders: 1 });
   try {
     await server.ready();
   } finally {

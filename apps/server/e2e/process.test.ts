@@ -137,7 +137,13 @@ describe.each(runtimesInUse)('the log output of a server on %s', (runtime) => {
     const [port, http] = await freePorts(2);
     const { command, args } = commandLine(runtime);
     const listen = `ws://127.0.0.1:${port}`;
-    const flags = [`--listen=${listen}`, `--seeds=${listen}`, `--http=http://127.0.0.1:${http}`, '--log-level=debug'];
+    const flags = [
+      `--listen=${listen}`,
+      `--seeds=${listen}`,
+      '--founders=1',
+      `--http=http://127.0.0.1:${http}`,
+      '--log-level=debug',
+    ];
     await using _shell = new Subprocess(
       'sh',
       ['-c', shell, 'sh', command, ...args, 'serve', ...flags, '--num-groups=64'],

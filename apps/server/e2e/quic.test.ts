@@ -84,6 +84,7 @@ test('keys, watches, locks and tokens work over wt:, with a server that listens 
     listen: [`wt://0.0.0.0:${port}`],
     advertise: [address],
     seeds: [address],
+    founders: 1,
   };
   const server = new Server({
     folder: join(folder.path, 'server'),

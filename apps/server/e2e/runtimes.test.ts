@@ -9,7 +9,7 @@ test('Node and Deno take turns on one data folder', async () => {
   const own = join(folder.path, 'node-1');
   // A server opens its HTTP port before its data folder, so each needs its own.
   const [peers = 0, http = 0, otherHttp = 0] = await freePorts(3);
-  const settings = { numGroups: 2, compactionEntries: 50, seeds: [`ws://127.0.0.1:${peers}`] };
+  const settings = { numGroups: 2, compactionEntries: 50, founders: 1, seeds: [`ws://127.0.0.1:${peers}`] };
   await using onNode = new Server({ folder: own, ports: [peers, http], settings, runtime: 'node' });
   await using onDeno = new Server({ folder: own, ports: [peers, otherHttp], settings, runtime: 'deno' });
 

@@ -59,7 +59,17 @@ test(`on Deno ${LOWEST}.0, a member keeps a machine and a database across a rest
   const [version, address] = [`${LOWEST}.0`, `ws://127.0.0.1:${await freePort()}`];
   expect(await run(...onDeno(version, 'member.mjs', address))).toBe('99 Ada\n');
   expect(await run(...onDeno(version, 'member.mjs', address))).toBe('98 Ada Ada\n');
-  const settings = ['--data-folder', 'data', '--listen', address, '--seeds', address, '--http', 'http://127.0.0.1:0'];
+  const settings = [
+    '--data-folder',
+    'data',
+    '--listen',
+    address,
+    '--seeds',
+    address,
+    '--founders=1',
+    '--http',
+    'http://127.0.0.1:0',
+  ];
   const server = start(...onDeno(version, COMMAND, 'serve', ...settings, '--log-format', 'json'));
   await untilPrinted(server, /"phase":"ready"/);
   await run(...onDeno(version, COMMAND, 'kv', 'put', 'greeting', 'hello', '--endpoints', address));

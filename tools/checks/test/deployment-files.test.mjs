@@ -52,7 +52,13 @@ async function keepsAKey(image) {
   const [port, httpPort] = await freePorts(2);
   const [address, http] = [`wss://127.0.0.1:${port}`, `http://127.0.0.1:${httpPort}`];
   const tls = await certify(join(image.root, 'etc/flotilla/tls'), '127.0.0.1');
-  const env = { ...image.env, FLOTILLA_LISTEN: address, FLOTILLA_SEEDS: address, FLOTILLA_HTTP: http };
+  const env = {
+    ...image.env,
+    FLOTILLA_LISTEN: address,
+    FLOTILLA_SEEDS: address,
+    FLOTILLA_FOUNDERS: '1',
+    FLOTILLA_HTTP: http,
+  };
   const container = { ...image, command: [...image.command, ...tls], env };
   const kv = (...args) => run(image.entry[0], ['kv', ...args, '--endpoints', address, ...tls], image);
   await whileRunning(container, `${http}/readyz`, () => kv('put', 'greeting', 'hello'));
@@ -83,7 +89,7 @@ describe.skipIf(process.platform !== 'linux')('on Linux', () => {
     const tls = await certify(join(image.root, 'etc/flotilla/unit'), host);
     const [, tlsCa, , tlsCert, , tlsKey] = tls;
     const folder = join(image.root, 'var/lib/flotilla/unit');
-    const settings = { listen: [address], seeds: [address], http, folder, tlsCa, tlsCert, tlsKey };
+    const settings = { listen: [address], seeds: [address], founders: 1, http, folder, tlsCa, tlsCert, tlsKey };
     writeFileSync(join(image.root, 'etc/flotilla/server.json'), JSON.stringify(settings));
     await whileRunning(prepareService(unit, image.root), `${http}/readyz`, () =>
       run(process.execPath, [COMMAND, 'kv', 'put', 'greeting', 'hello', '--endpoints', address, ...tls]),
@@ -105,7 +111,8 @@ describe.skipIf(process.platform !== 'linux')('on Linux', () => {
     const site = `http://127.0.0.1:${port}`;
     const services = [image, prepareService(read('examples/deploy/deno/seats.service'), image.root)];
     for (const [at, service] of services.entries()) {
-      const env = { ...service.env, PORT: `${port}`, LISTEN: `wss://127.0.0.1:${memberPort}` };
+      const address = `wss://127.0.0.1:${memberPort}`;
+      const env = { ...service.env, PORT: `${port}`, LISTEN: address, SEEDS: address, FOUNDERS: '1' };
       await whileRunning({ ...service, env }, `${site}/ready`, async () =>
         expect(await (await fetch(`${site}/book`, { method: 'POST' })).json()).toEqual({ seat: at + 1 }),
       );

@@ -26,7 +26,17 @@ describe.for([
     const node = fetchNode(version);
     const place = { cwd: emptyFolder(), env: environment(node) };
     const address = `ws://127.0.0.1:${await freePort()}`;
-    const settings = ['--data-folder', 'data', '--listen', address, '--seeds', address, '--http', 'http://127.0.0.1:0'];
+    const settings = [
+      '--data-folder',
+      'data',
+      '--listen',
+      address,
+      '--seeds',
+      address,
+      '--founders=1',
+      '--http',
+      'http://127.0.0.1:0',
+    ];
     const ask = (...args) => run(node, [program, ...args, '--endpoints', address], place);
     for (const isFirst of [true, false]) {
       const running = start(node, [program, 'serve', ...settings, '--log-format', 'json'], place);

@@ -56,7 +56,14 @@ export class GrowingCluster implements AsyncDisposable {
     if (this.#seeds.length === 0) this.#seeds.push(...listen);
     const server = Remote.start<GrowthServer>([PROGRAM]);
     this.#servers.push(server);
-    const config = { listen, seeds: this.#seeds, numGroups: this.#groups, splitBytes: 0, splitRequestsPerSecond: 0 };
+    const config = {
+      listen,
+      seeds: this.#seeds,
+      founders: 1,
+      numGroups: this.#groups,
+      splitBytes: 0,
+      splitRequestsPerSecond: 0,
+    };
     await server.call('start', join(this.#folder, String(port)), config);
   }
 

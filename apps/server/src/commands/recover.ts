@@ -11,6 +11,7 @@ import { confirmed, json, line, printResult, warn } from '../output/print.js';
 import { groupsIn } from '../recovery/recovered-groups.js';
 import { CLOCK_BEHIND, recoveryText, TOKENS_END } from '../recovery/recovery-text.js';
 import { savedAccessIn } from '../recovery/saved-access.js';
+import { refuseIfClusterLives } from '../recovery/running-members.js';
 
 /** In the data folder: a line of JSON for each recovery. */
 const LOG_FILE = 'recoveries.log';
@@ -21,6 +22,7 @@ interface RecoverCommandOptions {
   readonly startLostGroupsEmpty?: boolean;
   readonly keepTokens?: boolean;
   readonly backups?: string;
+  readonly othersAreGone?: boolean;
   readonly json?: boolean;
 }
 
@@ -33,6 +35,7 @@ export function recoverCommand(): Command {
     .option('--start-lost-groups-empty', 'start groups empty if this server has no replica of them')
     .option('--backups <place>', `${PLACE_HELP}: keys and certificates that they know to be gone stay so`)
     .option('--keep-tokens', 'accept tokens from before the recovery, also those whose revocation this server missed')
+    .option('--others-are-gone', 'do not dial the other members first, since other servers have their addresses now')
     .option('--json', 'print JSON')
     .addHelpText('after', SECRETS_HELP)
     .action((options: RecoverCommandOptions) => recover({ ...options, dataFolder: resolve(options.dataFolder) }));
@@ -61,6 +64,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
   const { backups } = options;
   const savedAccess =
     backups === undefined ? undefined : await savedAccessIn(backups, report.clusterId, options.json === true);
+  if (options.othersAreGone !== true) await refuseIfClusterLives(report);
   if (options.json !== true) process.stdout.write(`${recoveryText(report, dataFolder)}\n`);
   if (options.json !== true && recovery.hasTokenKeys && options.keepTokens !== true) line(TOKENS_END);
   if (!(await confirmed('Recover the cluster from this node alone?', options))) {

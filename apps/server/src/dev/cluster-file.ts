@@ -1,8 +1,7 @@
-import { homedir } from 'node:os';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { MalformedText } from '@flotilla/bytes/internal/text-file';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { isNotCapable, readTextFile } from '@flotilla/node/internal';
+import { isNotCapable, readTextFile, stateFolder } from '@flotilla/node/internal';
 
 /** One server of a local cluster. */
 export interface LocalNode {
@@ -88,7 +87,5 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
 
 /** The file that names the folder of the cluster started last. */
 export function lastClusterFile(): string {
-  // The XDG specification says to ignore a path that is not absolute, such as one that starts with ~.
-  const state = process.env['XDG_STATE_HOME'] ?? '';
-  return join(isAbsolute(state) ? state : join(homedir(), '.local', 'state'), 'flotilla', 'last-local-cluster.json');
+  return join(stateFolder(), 'last-local-cluster.json');
 }

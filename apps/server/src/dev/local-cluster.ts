@@ -244,6 +244,7 @@ async function writeConfiguration(
     nodeName: node.name,
     listen: [node.listen],
     seeds,
+    founders: seeds.length,
     http: node.http,
     numGroups: file.groups,
     replicationFactor: file.replicationFactor,

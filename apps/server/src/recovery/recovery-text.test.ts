@@ -18,7 +18,13 @@ function replica(group: number, more: Partial<ReplicaRecovery> = {}): ReplicaRec
 }
 
 function report(...groups: ReplicaRecovery[]): ClusterRecoveryReport {
-  return { clusterId: 'ab'.repeat(16), node: { ...node, id: 3 }, others: [{ ...node, id: 1, name: 'node-1' }], groups };
+  return {
+    clusterId: 'ab'.repeat(16),
+    node: { ...node, id: 3 },
+    others: [{ ...node, id: 1, name: 'node-1' }],
+    voters: [1, 3],
+    groups,
+  };
 }
 
 test('the report lists lost groups, writes that may be lost, and uncertain entries that are kept', () => {

@@ -72,7 +72,7 @@ function losses(groups: readonly ReplicaRecovery[]): string[] {
     );
   }
   lines.push(
-    'The cluster gets a new id. Members that come back with the old one are refused: remove their data, and they can join.',
+    'The cluster gets a new id. Members that come back with the old one are refused: move their folders aside, and they can join.',
     'Revisions of every group jump ahead, so that none comes twice. Watches end with Compacted: read anew.',
     'Token keys and certificates that were taken away without this node work again, unless --backups knows of it.',
     'Clients that reach this node give up their locks. All other leases run out as usual.',

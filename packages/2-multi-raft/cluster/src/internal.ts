@@ -1,6 +1,8 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { SERVERS_MAX } from './control-plane/bootstrap/node-limits.js';
 export { markSharedDisk } from './control-plane/bootstrap/shared-disk.js';
+export { JOIN_OPTION } from './standalone/raft-node.js';
+export { FOUNDING_OPTIONS } from './control-plane/config/cluster-config.js';
 export {
   checkClusterConfig,
   DEFAULT_CLUSTER_CONFIG,
@@ -19,6 +21,7 @@ export {
   type ClusterRecoveryOptions,
   type RecoverOptions,
 } from './control-plane/recovery/cluster-recovery.js';
+export { checkMajorityIsGone } from './control-plane/recovery/former-members.js';
 export type { ClusterRecoveryReport, ReplicaRecovery } from './control-plane/recovery/recovery-report.js';
 export { restoreCluster, type RestoreClusterOptions } from './control-plane/recovery/restored-cluster.js';
 export type { StoppedNode } from './control-plane/recovery/stopped-node.js';

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { GroupStatus } from '../src/index.js';
+import { ClusterNode, type GroupStatus } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
+import { RecordingMachine } from './world/recording-machine.js';
 
 const SMALL = { config: { numGroups: 1 } };
 
@@ -18,19 +19,18 @@ const founders = (world: ClusterWorld): string[] =>
   [...world.nodes.values()].flatMap((node) => node.eventsNamed('founding.founded').map(() => node.name));
 
 describe('bootstrapping a cluster', () => {
-  test('needs a majority of the seeds: one of three reports which seeds it waits for, and proceeds when a second starts', async () => {
+  test('needs all seeds: two of three report which one they wait for, and proceed when it starts', async () => {
     const { world, nodes, seeds } = three();
-    const [a, b] = nodes as [ClusterWorldNode, ClusterWorldNode];
-    await a.start({ seeds });
-    await world.virtual.advance(10_000);
-    const reason =
-      '2 of 3 seeds must say that they belong to no cluster before one is founded, and 1 did. No answer from mem://b:1, mem://c:1';
+    const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
+    for (const node of [b, a]) await node.start({ seeds });
+    await world.virtual.advance(60_000);
+    const reason = expect.stringContaining('no answer from mem://c:1.');
     expect(a.node.lifecycle).toEqual({ phase: 'bootstrapping', waitingFor: reason });
     expect(a.node.status()).toMatchObject({ clusterId: null, lifecycleDetail: reason });
-    expect(a.node.readiness()[0]).toEqual({ name: 'lifecycle', ok: false, detail: `bootstrapping ${reason}` });
+    expect(a.node.readiness()[0]).toEqual({ name: 'lifecycle', ok: false, detail: reason });
     expect(a.eventsNamed('founding.waiting')).toEqual([{ name: 'founding.waiting', reason }]);
-    await b.start({ seeds });
-    await world.allReady(a, b);
+    await c.start({ seeds });
+    await world.allReady(a, b, c);
     expect(clusters(world).size).toBe(1);
     expect(founders(world)).toEqual(['a']);
   });
@@ -75,6 +75,27 @@ describe('bootstrapping a cluster', () => {
     await world.until(() => nodes.every(({ node }) => node.lifecycle.phase === 'failed'));
     expect(clusters(world)).toEqual(new Set([undefined]));
     await expect(nodes[0]?.node.whenReady()).rejects.toMatchObject({ code: 'JoinExhausted' });
+  });
+
+  test.for([{}, { seeds: ['mem://b:1'], advertise: ['mem://b:1'] }])(
+    'is refused to a lone seed: %j',
+    async (config) => {
+      const a = new ClusterWorld(SMALL).node('a');
+      const storage = await a.disk.open(a.world.virtual.createRuntime());
+      const starting = ClusterNode.start({
+        config: { listen: [a.address], seeds: [a.address], ...config },
+        storage,
+        transports: [],
+        stateMachine: () => new RecordingMachine(),
+      });
+      await expect(starting).rejects.toMatchObject({ code: 'InvalidConfig', details: { key: 'seeds' } });
+    },
+  );
+
+  test.for(['seeds', 'founders', 'existingCluster'])('is refused if %s is undefined', async (key) => {
+    const { nodes, seeds } = three();
+    const starting = nodes[0]!.start({ seeds, [key]: undefined });
+    await expect(starting).rejects.toMatchObject({ code: 'InvalidConfig', details: { key } });
   });
 
   test('is never done with existingCluster set, even by the only seed', async () => {
@@ -146,7 +167,7 @@ describe('a seed address with a different spelling', () => {
       return made;
     };
     const [a] = nodes as [ClusterWorldNode];
-    await a.start({ seeds: ['MEM://Gate:1/'] });
+    await a.start({ seeds: ['MEM://Gate:1/'], founders: 1 });
     await world.allReady(a);
     expect(founders(world)).toEqual(['a']);
   });

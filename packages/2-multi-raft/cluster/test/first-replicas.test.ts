@@ -104,7 +104,7 @@ test('a seed that runs and never joins counts as absent in the end', async () =>
 test('two of three seeds both store each write, and the third becomes a voter when it starts', async () => {
   const { world, nodes } = seedsOf('abc');
   const [a, b, c] = nodes;
-  for (const node of [a, b]) await node.start();
+  await world.startWithout(c, a, b);
   await world.allReady(a, b);
   expect([votersOf(a), votersOf(b)].flat()).toEqual([2, 2, 2, 2, 2, 2]);
   await c.start();
@@ -114,7 +114,7 @@ test('two of three seeds both store each write, and the third becomes a voter wh
 test('a third seed that starts late is ready only once it votes', async () => {
   const { world, nodes } = seedsOf('abc', { label: ['zone=one'] });
   const [a, b, c] = nodes;
-  for (const node of [a, b]) await node.start();
+  await world.startWithout(c, a, b);
   await world.until(() => a.running?.mayUse(CLUSTER_LEVEL) === true, 600_000);
   await c.start();
   await world.until(() => c.node.readiness().every(({ ok }) => ok));
@@ -182,12 +182,12 @@ test.for([1, 2, 3, 4, 5, 6, 7, 8])('seeds that start, crash and return at any ti
   await world.until(() => world.settled(3));
 });
 
-test('two of five seeds are not enough, although three were running at the founding', async () => {
+test('two of five seeds are not enough, although all were running at the founding', async () => {
   const { world, nodes } = seedsOf('abcde');
   const [a, b, c] = nodes;
-  for (const node of [a, b, c]) await node.start();
+  for (const node of nodes) await node.start();
   await world.until(() => a.node.clusterId !== undefined);
-  c.crash();
+  for (const node of nodes.slice(2)) node.crash();
   await world.virtual.advance(60_000);
   expect(nodes.some(isReady)).toBe(false);
   await c.start();

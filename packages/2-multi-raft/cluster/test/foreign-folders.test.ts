@@ -29,7 +29,7 @@ class Computer {
   }
 
   async clusterNode(): Promise<ClusterNode> {
-    const config = { listen: [ADDRESS], seeds: [ADDRESS], numGroups: 1 };
+    const config = { listen: [ADDRESS], seeds: [ADDRESS], founders: 1, numGroups: 1 };
     const parts = await this.parts();
     return this.world.settle(ClusterNode.start({ config, stateMachine: () => new RecordingMachine(), ...parts }));
   }

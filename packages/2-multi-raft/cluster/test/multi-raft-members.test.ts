@@ -110,6 +110,10 @@ test('a replica stops if a connected node has founded the group with another lis
 
 test('a node that has founded a second group is added only after it has removed that group', async () => {
   const fleet = await Fleet.of(1);
+  // Nodes that share a group have met, so they found further groups while one is down.
+  for (const id of [2, 3]) await fleet.start(id, ALL);
+  for (const id of [1, 2, 3]) await fleet.settle(fleet.at(id).addGroup(2, [1, 2, 3]));
+  await fleet.virtual.advance(3_000);
   await fleet.stopAll();
   for (const id of [2, 3]) await fleet.found(id, [1, 2, 3]);
   await fleet.propose(2);
@@ -259,7 +263,7 @@ test('a group that was deleted on all its members is founded again by nodes that
   const fleet = await Fleet.of(1, 2, 3);
   for (const id of [1, 2, 3]) await fleet.settle(fleet.at(id).removeGroup(1));
   await fleet.stopAll();
-  for (const id of [1, 2]) await fleet.found(id, [1, 2, 3]);
+  for (const id of [1, 2, 3]) await fleet.found(id, [1, 2, 3]);
   expect(await fleet.count(1)).toBe(0);
 });
 

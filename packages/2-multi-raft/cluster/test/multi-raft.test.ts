@@ -61,7 +61,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
     );
     expect(alone).toMatchObject({ code: 'Timeout', outcome: 'definite' });
     const waiting = node.propose(1, utf8Encode('y'));
-    await fleet.settle((await fleet.start(2, [1, 2, 3])).addGroup(1, [1, 2, 3]));
+    for (const id of [2, 3]) await fleet.settle((await fleet.start(id, [1, 2, 3])).addGroup(1, [1, 2, 3]));
     expect(utf8Decode((await fleet.settle(waiting)).result)).toBe('y#0');
     await fleet.stopAll();
   });

@@ -112,7 +112,10 @@ describe('nodes that were restored separately', () => {
     await world.settle(Promise.all(nodes.map((node) => node.launch({ seeds }))));
     await world.virtual.advance(5_000);
     for (const { node } of nodes) {
-      expect(node.readiness()[0]).toMatchObject({ ok: false, detail: expect.stringContaining('empty data folders') });
+      expect(node.readiness()[0]).toMatchObject({
+        ok: false,
+        detail: expect.stringContaining('found another cluster'),
+      });
       // A client would follow this node, and never return to the one that is kept.
       expect(node.clusterId).toBeUndefined();
     }

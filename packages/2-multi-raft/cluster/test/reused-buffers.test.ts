@@ -48,6 +48,9 @@ test.for([false, true])('callers of a RaftNode may reuse their arrays (exactlyOn
   const machines = IDS.map(() => new KeepingMachine());
   const nodes = [];
   for (const id of [1, 2]) nodes.push(await world.start(id, { exactlyOnce, stateMachine: machines[id - 1]! }));
+  await world.start(3, { exactlyOnce });
+  await world.virtual.advance(300);
+  await world.node(3).stop();
   const leader = nodes[(await world.settle(nodes[0]!.whenLeader())) - 1]!;
   const methods = ['propose', 'submit', exactlyOnce ? 'call' : 'propose'] as const;
   const proposals = methods.map(

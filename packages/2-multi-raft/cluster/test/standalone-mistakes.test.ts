@@ -117,15 +117,38 @@ describe.for([
     });
   });
 
-  test('a second group that was founded while the member was down does not overwrite its commands', async () => {
+  test('new members found no second group while the member is down', async () => {
     const group = await usedGroup([1]);
     for (const id of [2, 3]) await group.start(id, [1, 2, 3]);
-    for (let count = 0; count < 5; count++) await group.propose(2, utf8Encode('other'));
+    await expect(group.propose(2, utf8Encode('other'))).rejects.toMatchObject({ code: 'Timeout' });
     await group.start(1, [1], { members: membersOf(...(create === onMultiRaft ? [1, 2, 3] : [1])) });
     await group.nodes.virtual.advance(10_000);
     await group.propose(1);
     expect(await group.read(1)).toEqual(['acknowledged', 'acknowledged']);
     expect(console.warn).toHaveBeenCalled();
+  });
+
+  test('a majority that has lost its folders founds no second group while the last member is down', async () => {
+    const group = await usedGroup([1, 2, 3]);
+    for (const id of [1, 2]) await group.start(id, [1, 2, 3], { folder: `empty ${id}` });
+    await expect(group.propose(1, utf8Encode('other'))).rejects.toMatchObject({ code: 'Timeout' });
+    await group.nodes.stopAll();
+    await expectCommandKept(group, [1, 2, 3]);
+  });
+
+  test('an old copy of a folder helps to elect no leader that lacks a command', async () => {
+    const group = await usedGroup([1, 2, 3]);
+    const { nodes } = group;
+    nodes.folders.set('copy', nodes.folders.get('3')!.fork('process'));
+    await expectCommandKept(group, [1, 2, 3]);
+    await nodes.node(2).stop();
+    await group.propose(1);
+    await nodes.stopAll();
+    await group.start(2, [1, 2, 3]);
+    await group.start(3, [1, 2, 3], { folder: 'copy' });
+    await expect(group.read(2)).rejects.toMatchObject({ code: 'Timeout' });
+    await group.start(1, [1, 2, 3]);
+    expect(await group.read(3)).toEqual(['acknowledged', 'acknowledged']);
   });
 
   test('the addresses of members may change', async () => {

@@ -11,7 +11,7 @@ async function twoFounders(label = ['zone=one']) {
   const seeds = ['a', 'b', 'c'].map((name) => `mem://${name}:1`);
   const world = new ClusterWorld({ config: { numGroups: 2, seeds, label } });
   const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
-  for (const node of [a, b]) await node.start();
+  await world.startWithout(c, a, b);
   for (const { node } of [a, b]) await world.settle(whenVoting(node));
   await world.until(() => a.node.mayUse(CLUSTER_LEVEL), 600_000);
   return { world, a, b, c };
@@ -127,7 +127,7 @@ test.for([['mem://a:1'], ['mem://a:1', 'mem://b:1', 'mem://c:1']].map((seeds) =>
   async ({ seeds }) => {
     const world = new ClusterWorld({ config: { numGroups: 2, seeds, label: ['zone=one'] } });
     const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
-    for (const node of [a, b]) await node.start();
+    await world.startWithout(c, a, b);
     await world.allReady(a, b);
     await world.virtual.advance(60_000);
     await world.settle((await c.start()).whenReady());

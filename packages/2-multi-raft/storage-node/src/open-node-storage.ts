@@ -6,6 +6,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';
 import { CONVERSION_ADVICE, hasSingleDatabase } from './migrations/single-database.js';
+import { openCopyMark } from './node-copy-mark.js';
 import { storageError } from './node-error.js';
 import { nodeFiles, type NodeFilesOptions } from './node-files.js';
 import { nodeMachineFolders } from './node-machine-folders.js';
@@ -55,10 +56,21 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
     dataSync: options.dataSync,
   });
   const { runtime = systemRuntime, segmentBytes } = options;
-  const storage = await openStorage({ files, runtime, segmentBytes });
+  await using opened = new AsyncDisposableStack();
+  const storage = opened.use(await openStorage({ files, runtime, segmentBytes }));
+  const copyMark = await openCopyMark(folder);
+  opened.move();
+  const catalog = Object.assign(storage.catalog, { copyMark });
+  const close = (): Promise<void> => copyMark.close().then(() => storage.close());
   // A node can run without this file, so ignore it if it exists or cannot be written.
   await writeFile(join(folder, '.gitignore'), GITIGNORE, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
-  return { ...storage, machineFolders: nodeMachineFolders(folder, files) };
+  return {
+    ...storage,
+    machineFolders: nodeMachineFolders(folder, files),
+    catalog,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
 }
 
 async function durabilityOf(folder: string): Promise<Durability> {

@@ -1,8 +1,12 @@
+import type { CopyMark } from './copy-mark.js';
+
 /** Named opaque values of a node, saved together. A node needs them before it opens any group. */
 export type CatalogRecord = ReadonlyMap<string, Uint8Array>;
 
 /** A few small named values that are stored together, apart from the logs. */
 export interface Catalog extends AsyncDisposable {
+  /** Without it, only the node's peers can notice that it runs on an old copy of its storage. */
+  readonly copyMark?: CopyMark;
   /** Loads all values; empty for a new folder. @throws StorageCorrupt, IncompatibleVersion, StorageFailed */
   load(): Promise<CatalogRecord>;
   /**

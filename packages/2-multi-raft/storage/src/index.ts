@@ -1,6 +1,7 @@
 export { assembleStorage, type NodeStorage, type StorageParts } from './assemble-storage.js';
 export type { Catalog, CatalogRecord } from './catalog.js';
 export { FileCatalog, type FileCatalogOptions } from './catalog/file-catalog.js';
+export type { CopyMark } from './copy-mark.js';
 export type { Durability, FileHandle, Files, FolderLock, OpenOptions } from './files.js';
 export type {
   GroupWrite,

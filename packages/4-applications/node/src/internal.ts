@@ -23,6 +23,7 @@ export { byteSize } from './log/byte-size.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
 export { processName } from './process-name.js';
+export { stateFolder } from './files/state-folder.js';
 export { openError, transferError, unusable } from './restore/file-errors.js';
 export { claimFolder, kindOfFolder } from './server/folder-kind.js';
 export { bindError } from './server/preconditions.js';

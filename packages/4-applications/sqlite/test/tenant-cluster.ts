@@ -24,7 +24,7 @@ export async function tenantCluster(size: number, common: Options = {}, folders:
   const at = (name: string): string => join(folder.path, name);
   const start = async (place: number, options: Options = {}): Promise<Member> => {
     await members[place]?.stop();
-    const own = { seeds, listen: seeds[place]!, folder: folders[place] ?? at(`${place}`) };
+    const own = { seeds, founders: size, listen: seeds[place]!, folder: folders[place] ?? at(`${place}`) };
     return (members[place] = await startMember({ ...common, ...options, ...own }));
   };
   await Promise.all(seeds.map((_, place) => start(place)));

@@ -393,7 +393,8 @@ export class LocalCluster<
   /** While any disk contains data of the cluster, a node without data must not create another cluster. */
   #config(): Partial<ClusterNodeConfig> {
     const { config = {} } = this.#options;
-    return this.#members.size > 0 && config.forceBootstrap !== true ? { existingCluster: true, ...config } : config;
+    const existingCluster = this.#members.size > 0 && config.forceBootstrap !== true;
+    return { founders: this.#seeds.length, existingCluster, ...config };
   }
 
   #up(): { readonly name: string; readonly node: ClusterNode }[] {

@@ -291,7 +291,7 @@ function withClocks(
   const start = async (address: string) => {
     const own = world.createRuntime();
     const { node } = await startKvNode({
-      config: { listen: [address], seeds, numGroups: 1 },
+      config: { listen: [address], seeds, founders: size, numGroups: 1 },
       transports: [network.transport(address.slice(-2), { runtime: own })],
       storage: await new MemoryDisk(own).open(),
       groups: groupsOfMachine(alarm),

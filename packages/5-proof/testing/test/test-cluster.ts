@@ -165,7 +165,10 @@ export abstract class TestNode extends VirtualNode<ClusterNode> {
   launch(own: Partial<ClusterNodeConfig> = this.config): Promise<ClusterNode> {
     this.config = own;
     const config = { listen: [this.address], ...this.#cluster.config, ...own };
-    return this.run((resources) => this.startNode({ config, ...resources }));
+    const isAlone = config.seeds?.length !== 0 && config.seeds?.every((seed) => config.listen.includes(seed));
+    return this.run((resources) =>
+      this.startNode({ config: { ...(isAlone && { founders: 1 }), ...config }, ...resources }),
+    );
   }
 
   leads(group: number): boolean {

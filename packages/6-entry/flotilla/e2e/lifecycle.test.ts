@@ -22,7 +22,7 @@ test.for(CASES)(
     const isCommand = form === 'command';
     const start = (logs: boolean): Subprocess => {
       const { command, args } = commandLine(runtime, undefined, isCommand ? COMMAND : PROGRAM);
-      const flags = `--listen ${listen} --seeds ${listen} --http http://127.0.0.1:${httpPort} --num-groups 1`;
+      const flags = `--listen ${listen} --seeds ${listen} --founders 1 --http http://127.0.0.1:${httpPort} --num-groups 1`;
       const words = isCommand
         ? `serve ${flags} --start-wait-ms 60000`.split(' ')
         : [built('index.js'), form, listen, JSON.stringify({ logs, startWaitMs: 60_000 })];

@@ -69,7 +69,16 @@ export async function tenantMembers(count: number, founders: number, common: obj
   const launch = (place: number, options: MemberOptions = {}, runtime: RuntimeName = 'node'): Subprocess => {
     const { folder = at(`${place}`) } = options;
     mkdirSync(folder, { recursive: true });
-    const all = { listen: addresses[place], seeds, folder, numGroups: 4, module: MODULE, ...common, ...options };
+    const all = {
+      listen: addresses[place],
+      seeds,
+      ...(place < founders && { founders }),
+      folder,
+      numGroups: 4,
+      module: MODULE,
+      ...common,
+      ...options,
+    };
     const access = {
       net: ['127.0.0.1'],
       read: [folder, all.module === undefined ? [] : [all.module, UNIT]].flat(),

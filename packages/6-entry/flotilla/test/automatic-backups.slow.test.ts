@@ -42,6 +42,7 @@ async function scene(size: number) {
     const where = {
       listen: addresses[place]!,
       seeds: place < size ? addresses.slice(0, size) : [addresses[place]!],
+      founders: place < size ? size : 1,
       folder: at(`${place}`),
     };
     const member = stack.use(

@@ -37,6 +37,7 @@ async function scene(size: number, founders = size) {
   const optionsOf = (at: number) => ({
     listen: addresses[at]!,
     seeds: addresses.slice(0, founders),
+    founders,
     folder: join(path, `${at}`),
     numGroups: 2,
   });

@@ -71,7 +71,7 @@ test('with rejoinAfterRemoval, the start of a sixth server ends, although it has
   await using folder = await temporaryFolder();
   await using servers = new AsyncDisposableStack();
   const addresses = (await freePorts(6)).map((port) => `ws://127.0.0.1:${port}`);
-  const shared = { seeds: addresses.slice(0, 1), numGroups: 1, rejoinAfterRemoval: true };
+  const shared = { seeds: addresses.slice(0, 1), founders: 1, numGroups: 1, rejoinAfterRemoval: true };
   const start = (at: number) => serve({ ...shared, folder: join(folder.path, `${at}`), listen: addresses[at]! });
   for (let at = 0; at < 5; at++) servers.use(await start(at));
   for (const occasion of ['join', 'restart']) {

@@ -1,7 +1,8 @@
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePort, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
-import { connect, defineMachine, replicate } from '../src/index.js';
+import { connect, defineMachine, NO_KEY, replicate } from '../src/index.js';
 import { createTokenKey, signToken } from '../src/tokens.js';
 
 const machine = defineMachine({
@@ -30,6 +31,26 @@ test('without seeds, one member is a cluster that keeps its state and can grow',
   expect(await second.of('a').add(2)).toBe(42);
 });
 
+test.for([
+  { deleted: ['1'], outcome: 'Timeout' },
+  { deleted: ['1', '2'], outcome: 1 },
+])('a first member without seeds starts again after the folders $deleted were deleted: $outcome', async (given) => {
+  const { folder, listen } = await newPlace();
+  vi.stubEnv('XDG_STATE_HOME', join(folder, 'state'));
+  vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => void (vi.unstubAllEnvs(), vi.restoreAllMocks()));
+  const first = { ...QUICK, folder: join(folder, '1'), listen };
+  {
+    await using _first = await replicate(first);
+    await using second = await replicate({ ...QUICK, ...(await newPlace()), folder: join(folder, '2'), seeds: listen });
+    await second.of().add(1);
+  }
+  for (const name of given.deleted) await rm(join(folder, name), { recursive: true });
+  await using again = await replicate(first);
+  const adding = again.of(NO_KEY, { timeoutMs: given.outcome === 1 ? 60_000 : 2_000 }).add(1);
+  expect(await adding.catch(({ code }) => code)).toBe(given.outcome);
+});
+
 test('a member without seeds may listen on any free port, also after a restart', async () => {
   const place = { ...(await newPlace()), listen: 'ws://127.0.0.1:0' };
   for (const total of [1, 2]) {
@@ -38,9 +59,8 @@ test('a member without seeds may listen on any free port, also after a restart',
   }
 });
 
-test('a majority of the seeds takes calls without waiting for the others', async () => {
+test('with forceBootstrap, a majority of the seeds takes calls without waiting for the others', async () => {
   const places = [await newPlace(), await newPlace()];
-  // The absent seed must not be the smallest, which founds the cluster.
   const seeds = [...places.map(({ listen }) => listen), `ws://127.0.0.2:${await freePort()}`];
   const sender = defineMachine({
     initial: () => ({}),
@@ -51,7 +71,7 @@ test('a majority of the seeds takes calls without waiting for the others', async
     },
   });
   const options = { machine, machines: { sender }, numGroups: 1, seeds };
-  await using first = await replicate({ ...options, ...places[0]! });
+  await using first = await replicate({ ...options, ...places[0]!, forceBootstrap: true });
   await using _second = await replicate({ ...options, ...places[1]! });
   expect(await first.of('a', { timeoutMs: 25_000 }).add(1)).toBe(1);
   await first.machine('sender').of().add();

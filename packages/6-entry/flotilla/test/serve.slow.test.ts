@@ -113,7 +113,15 @@ describe('serve and connect', () => {
     const [listen, http] = [`ws://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
     await expect(serve({ folder, listen, allowedHosts: ['a.example'] })).rejects.toThrow('needs the option http');
     await expect(serve({ folder, listen, http: listen })).rejects.toThrow('must be a URL such as http://');
-    await using server = await serve({ folder, listen, seeds: listen, advertise: listen, http, numGroups: 1 });
+    await using server = await serve({
+      folder,
+      listen,
+      seeds: listen,
+      founders: 1,
+      advertise: listen,
+      http,
+      numGroups: 1,
+    });
     await server.ready();
     expect(await (await fetch(`${http}/status`)).json()).toMatchObject({ http, lifecycle: 'ready' });
     expect(await (await fetch(`${http}/metrics`)).text()).toContain('flotilla_node_info');

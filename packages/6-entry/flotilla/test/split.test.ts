@@ -65,7 +65,7 @@ test('a group splits if its state machine is wrapped in the SessionStateMachine 
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   await using runtime = steppedRuntime();
   await using node = await ClusterNode.start({
-    config: { listen: ['mem://a:1'], seeds: ['mem://a:1'], numGroups: 1 },
+    config: { listen: ['mem://a:1'], seeds: ['mem://a:1'], founders: 1, numGroups: 1 },
     transports: [new MemoryNetwork({ runtime }).transport('a')],
     runtime,
     storage: await openNodeStorage({ folder }),

@@ -92,7 +92,8 @@ export class Server implements AsyncDisposable {
     this.#settings = { ...this.#settings, ...settings };
     const config = join(this.folder, 'flotilla.json');
     mkdirSync(this.folder, { recursive: true });
-    writeFileSync(config, JSON.stringify(this.#settings, null, 2));
+    const isAlone = String(this.#settings['seeds']) === this.listen;
+    writeFileSync(config, JSON.stringify({ ...(isAlone && { founders: 1 }), ...this.#settings }, null, 2));
     const flags = this.runtime === 'node' ? this.nodeFlags : this.#denoPermissions();
     const { command, args } = commandLine(this.runtime, flags, this.program);
     const { env, logFile, ipc } = this.#options;

@@ -98,7 +98,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const { record: stored, claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
     if (stored.roster?.hasSessions === true)
       refuseOption('storage', 'the folder belongs to a RaftNode with exactlyOnce: true; open it as before');
-    const { catalog, replicas, folders } = await claim();
+    const { catalog, replicas, folders, starts } = await claim();
     const specs = replicas.all;
     return {
       isSingleGroup: false,
@@ -114,6 +114,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
       specs,
       replicas,
       folders,
+      stored: { catalog, starts },
       leftGroups: new LeftGroups(stored.leftGroups ?? [], (left) => catalog.saveLeftGroups(left)),
       folderId: folders.known.get(this.id),
       guard: {

@@ -12,6 +12,7 @@ import type { StateMachine } from '../host/state-machine.js';
 import type { LeaderRequests } from './leader-requests.js';
 import type { MemberFolders } from './member-folders.js';
 import type { ReplicaList } from './replica-list.js';
+import type { StandaloneCatalog } from './standalone-catalog.js';
 
 /** The parts in which a RaftNode and a MultiRaft differ. */
 export interface NodeSetup {
@@ -36,6 +37,8 @@ export interface NodeSetup {
   readonly replicas: ReplicaList | undefined;
   /** With it, a member that returns with another folder is refused. */
   readonly folders?: MemberFolders | undefined;
+  /** Without it, an old copy of the folder goes unnoticed. */
+  readonly stored?: Pick<StandaloneCatalog, 'catalog' | 'starts'> | undefined;
   /** The random id of this node's folder. */
   readonly folderId?: string | undefined;
   /** Without it, unknown nodes are refused. */

@@ -1,4 +1,4 @@
-import { checkOptions, FLAG, type FlotillaError } from '@flotilla/errors/internal';
+import { checkNoneUnset, checkOptions, FLAG, type FlotillaError, type GuardedOptions } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
@@ -67,6 +67,9 @@ export interface RaftNodeOptions extends StandaloneOptions {
   readonly onFailed?: (error: FlotillaError) => void;
 }
 
+/** Without it, a member with an empty folder founds a group. */
+export const JOIN_OPTION: GuardedOptions = { join: 'found a group together with the listed members' };
+
 /** A command that was applied. */
 export interface Submitted {
   readonly index: number;
@@ -98,6 +101,7 @@ export class RaftNode extends StandaloneNode {
   constructor(options: RaftNodeOptions) {
     super(options, ['transport', 'log', 'snapshots', 'join', 'exactlyOnce']);
     checkParts(options);
+    checkNoneUnset(options, JOIN_OPTION);
     checkOptions(options, { join: FLAG, exactlyOnce: FLAG });
     checkStateMachine('stateMachine', options.stateMachine);
     for (const name of ['join', 'exactlyOnce'] as const) if (options[name] === true) requireStorage(name, options);
@@ -127,6 +131,7 @@ export class RaftNode extends StandaloneNode {
       specs: [{ group: GROUP, incarnation: 0, founders: roster?.founders.includes(id) ? roster.founders : undefined }],
       replicas: folder?.replicas,
       folders: folder?.folders,
+      stored: folder,
       folderId: folder?.folders.known.get(id),
     };
   }

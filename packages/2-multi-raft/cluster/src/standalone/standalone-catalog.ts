@@ -1,7 +1,9 @@
 import { toHex } from '@flotilla/bytes/internal';
+import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog } from '@flotilla/storage';
 import { FOLDER_ID_BYTES, HostCatalog, type HostRecord, type StandaloneMember } from '../host/catalog/host-catalog.js';
+import { NO_STARTS, type StartRecord, withStart } from '../host/catalog/known-starts.js';
 import { refuseOption } from '../host/options/option-checks.js';
 import { MemberFolders } from './member-folders.js';
 import { ReplicaList } from './replica-list.js';
@@ -12,6 +14,8 @@ export interface StandaloneCatalog {
   /** A ClusterNode refuses a folder that lists groups, instead of dropping them. */
   readonly replicas: ReplicaList;
   readonly folders: MemberFolders;
+  /** With this start. */
+  readonly starts: StartRecord;
 }
 
 /** The node that opens a folder. */
@@ -52,9 +56,21 @@ export async function readFolder(stored: Catalog, owner: FolderClaim, runtime: R
       catalog.saveStandalone({ id, clusterId, folders: all });
     if (known === undefined || known.clusterId !== clusterId) await save(folders);
     const replicas = new ReplicaList(record.groups, (held) => catalog.saveGroups(held));
-    return { catalog, replicas, folders: new MemberFolders(id, folders, save) };
+    const starts = await saveStart(catalog, withStart(record.starts ?? NO_STARTS, runtime.wallClock()));
+    return { catalog, replicas, folders: new MemberFolders(id, folders, save), starts };
   };
   return { record, claim };
+}
+
+/** A node starts on a full disk too. Its peers must then not hear of a start that its folder lacks. */
+async function saveStart(catalog: HostCatalog, starts: StartRecord): Promise<StartRecord> {
+  try {
+    await catalog.saveStarts(starts);
+    return starts;
+  } catch (error) {
+    if (isFlotillaError(error, 'StorageFull')) return NO_STARTS;
+    throw error;
+  }
 }
 
 function checkOwner(known: StandaloneMember, { id, clusterId }: FolderClaim): void {

@@ -7,13 +7,16 @@ import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
 import { type Hello, WIRE_VERSIONS } from '@flotilla/wire/internal';
 import { closeAll } from '../host/async/waits.js';
+import { NO_STARTS } from '../host/catalog/known-starts.js';
 import { argumentError } from '../host/errors.js';
+import { CopiedFolder } from '../host/group-set/copied-folder.js';
 import { HostedGroups } from '../host/group-set/hosted-groups.js';
 import { HostLiveness, livenessCallbacks, livenessTiming } from '../host/peers/host-liveness.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { NO_EPOCH, type PeerNetwork } from '../host/peers/peer-network.js';
 import { PeerRequests } from '../host/peers/peer-requests.js';
 import { RaftLoop } from '../host/raft-loop/raft-loop.js';
+import { FounderMeetings } from './founder-meetings.js';
 import { LeaderRequests } from './leader-requests.js';
 import { NO_INCARNATION, ownAddress, standaloneIdentity } from './members.js';
 import type { NodeSetup, RunningNode } from './node-parts.js';
@@ -34,6 +37,8 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   readonly #abort = new AbortController();
   #running: RunningNode<Setup> | undefined;
   #liveness: HostLiveness | undefined;
+  /** Set by `start`. */
+  #folder: CopiedFolder | undefined;
   #folderRefusal: FlotillaError | undefined;
   #isStarted = false;
   #stopping: Promise<void> | undefined;
@@ -69,12 +74,15 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     try {
       const setup = await this.openFolder(this.#runtime, this.#abort.signal);
       this.#checkNotStopped();
+      const folder = this.#newCopiedFolder(setup);
+      this.#folder = folder;
       const running = this.#assemble(setup);
       this.#running = running;
       this.assembled?.(running);
       this.#liveness?.start();
       await running.links.listen(setup.members.get(this.id) ?? '');
-      await running.loop.start(setup.specs, { established: setup.replicas?.withLog ?? [], claimed: setup.claimed });
+      const expected = { established: setup.replicas?.withLog ?? [], claimed: setup.claimed };
+      await folder.watch(running.groups, () => running.loop.start(setup.specs, expected));
       running.linkMembers();
     } catch (error) {
       // After a stop, the error only says that the storage is closed.
@@ -99,6 +107,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       this.#abort.abort(nodeStopped());
       this.#running?.leader.close();
       this.#liveness?.stop();
+      this.#folder?.[Symbol.dispose]();
       await this.#running?.loop.stop();
       await this.#running?.links.close();
     } finally {
@@ -124,6 +133,16 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
 
   // Assembly
 
+  #newCopiedFolder({ stored }: Setup): CopiedFolder {
+    return new CopiedFolder({
+      runtime: this.#runtime,
+      mark: this.#options.storage?.catalog.copyMark,
+      starts: stored?.starts ?? NO_STARTS,
+      save: async (starts) => stored?.catalog.saveStarts(starts),
+      waiting: (reason) => console.warn(`flotilla: member ${this.id}: ${reason}`),
+    });
+  }
+
   #assemble(setup: Setup): RunningNode<Setup> {
     const { observer, trace, tickMs, timing, rules, limits, snapshotting } = this.#options;
     const { members, log, snapshots, stateMachine, isSingleGroup } = setup;
@@ -134,12 +153,14 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       epoch: NO_EPOCH,
       send: (node, body, signal) => links.request(node, body, signal),
     });
-    const links = this.#newLinks(setup, hostEpoch, requests);
-    const groups = new HostedGroups({
+    const meetings = new FounderMeetings(runtime, setup.folders);
+    const links = this.#newLinks(setup, hostEpoch, requests, meetings);
+    const groups: HostedGroups = new HostedGroups({
       nodeId: this.id,
       runtime,
       stateMachine,
       addressOf: (node) => members.get(node),
+      mayVote: (group) => meetings.mayVote(groups.set.get(group)),
       observers: observer === undefined ? [] : [observer],
       hosts: isSingleGroup
         ? undefined
@@ -207,14 +228,14 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     };
   }
 
-  #newLinks(setup: Setup, hostEpoch: number, requests: PeerRequests): PeerLinks {
+  #newLinks(setup: Setup, hostEpoch: number, requests: PeerRequests, meetings: FounderMeetings): PeerLinks {
     const { transports, members, clusterId, folders, changing, guard } = setup;
     const liveness = livenessCallbacks(() => this.#liveness);
     const greet = (node: number): void => {
       changing?.connected(node);
       guard?.connected(node);
     };
-    return new PeerLinks({
+    const links: PeerLinks = new PeerLinks({
       runtime: this.#runtime,
       transports,
       directory: (node) => memberInfo(node, members.get(node)),
@@ -224,6 +245,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
           ...standaloneIdentity(this.id, members, hostEpoch),
           clusterId: clusterId(),
           folders: folders?.forHello,
+          starts: this.#folder?.starts.forHello(this.id),
         };
       },
       fetchTopology:
@@ -234,7 +256,10 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
             this.#checkFolders(hello, setup);
             return request(body, signal);
           })),
-      checkMember: (hello) => this.#checkFolders(hello, setup),
+      checkMember: (hello) => {
+        this.#checkFolders(hello, setup);
+        this.#folder?.check(this.id, hello);
+      },
       onEvent: (event) => {
         if (event.name !== 'peer.refused') return;
         // A member that replaces another at the same address also gets the dials for the old one.
@@ -245,6 +270,8 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       ...liveness,
       connected: (node, theirEpoch) => {
         liveness.connected(node, theirEpoch);
+        meetings.connected(node);
+        this.#folder?.starts.remember(links.helloOf(node));
         greet(node);
       },
       reconnected: greet,
@@ -255,6 +282,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       client: (connection) =>
         connection.destroy(unexpectedResponse('raft node', 'this node serves Raft groups only, not clients')),
     });
+    return links;
   }
 
   /** Without a group 0, liveness only informs the groups, so that idle ones can quiesce. */

@@ -26,6 +26,8 @@ export class ClusterWorldNode extends TestNode {
   /** Nodes that this one cannot dial, as if it lacked their transport. They can still dial it. */
   cannotDial: readonly ClusterWorldNode[] = [];
   hasSharedDisk = false;
+  /** The copy mark of its folder. */
+  isCopy = false;
 
   constructor(world: ClusterWorld, name: string) {
     super(world, name);
@@ -40,12 +42,13 @@ export class ClusterWorldNode extends TestNode {
     const { wrap, nodeOptions } = this.world.options;
     this.machines = new Map();
     if (this.hasSharedDisk) markSharedDisk(storage.catalog);
+    const copyMark = { isCopy: this.isCopy, path: 'mark', set: (isCopy: boolean) => (this.isCopy = isCopy) };
     return ClusterNode.start({
       config,
       transports: [this.#restricted(transport)],
       log: (worker) => storage.log(worker),
       snapshots: storage.snapshots,
-      catalog: storage.catalog,
+      catalog: Object.assign(storage.catalog, { copyMark }),
       runtime,
       stateMachine: (group) => {
         const machine = new RecordingMachine();
@@ -79,6 +82,15 @@ export class ClusterWorld extends TestCluster<ClusterWorldNode> {
   constructor(options: ClusterWorldOptions = {}) {
     super(options);
     this.options = options;
+  }
+
+  /** Starts a new cluster without one of its seeds, which answers the founder and dies before it has joined. */
+  async startWithout(absent: ClusterWorldNode, ...nodes: ClusterWorldNode[]): Promise<void> {
+    absent.cannotDial = nodes;
+    for (const node of [...nodes, absent]) await node.start();
+    await this.until(() => nodes.some(({ node }) => node.clusterId !== undefined));
+    absent.crash();
+    absent.cannotDial = [];
   }
 
   protected createComputer(name: string): ClusterWorldNode {

@@ -13,6 +13,7 @@ import {
   pairsToEnd,
   prefixed,
   refine,
+  rest,
   struct,
   u16,
   u32,
@@ -42,9 +43,6 @@ const ROLES = ['peer', 'client'] as const;
 const ADDRESSES_MAX = 16;
 const ADDRESS_BYTES_MAX = 512;
 const CAPABILITY_WORDS_MAX = 8;
-const FOLDERS_TAG = 1;
-const GREETING_TAG = 2;
-const TOKEN_TAG = 3;
 const FOLDER_ID_BYTES = 8;
 
 /** The purpose of a connection. */
@@ -75,6 +73,8 @@ export interface Hello {
    * lower-case hexadecimal digits.
    */
   readonly folders?: ReadonlyMap<number, string>;
+  /** Between members: the time of the latest start of each that the sender knows, its own included (ms). */
+  readonly starts?: ReadonlyMap<number, number>;
   /** From a server to a client that asked for it: what the client needs before its first request. */
   readonly greeting?: Uint8Array;
   /** From a client: the token that it is about to present, in ASCII. The server may verify it ahead. */
@@ -91,24 +91,30 @@ const VERSIONS = prefixed(
   ),
 );
 
-const FOLDERS = pairsToEnd(varint, hexId(FOLDER_ID_BYTES));
+type Extensions = Pick<Hello, 'folders' | 'greeting' | 'token' | 'starts'>;
+
+/** The names and formats of the extensions, whose tags count from 1. */
+const KNOWN_EXTENSIONS = Object.entries({
+  folders: pairsToEnd(varint, hexId(FOLDER_ID_BYTES)),
+  greeting: rest,
+  token: rest,
+  starts: pairsToEnd(varint, varint),
+}) as [keyof Extensions, Codec<unknown>][];
 
 /** Earlier releases skip the tags that they do not know. */
 const EXTENSIONS = convert(
   list(struct({ tag: varint, body: blob() })),
-  (extensions): Pick<Hello, 'folders' | 'greeting' | 'token'> => {
-    const known = extensions.filter(({ tag }) => tag === FOLDERS_TAG);
-    const folders = known.map(({ body }) => decode(FOLDERS, body)).at(-1);
-    const [greeting, token] = [GREETING_TAG, TOKEN_TAG].map(
-      (own) => extensions.findLast(({ tag }) => tag === own)?.body,
-    );
-    return { ...(folders && { folders }), ...(greeting && { greeting }), ...(token && { token }) };
-  },
-  ({ folders, greeting, token }) => [
-    ...(folders === undefined ? [] : [{ tag: FOLDERS_TAG, body: encode(FOLDERS, folders) }]),
-    ...(greeting === undefined ? [] : [{ tag: GREETING_TAG, body: greeting }]),
-    ...(token === undefined ? [] : [{ tag: TOKEN_TAG, body: token }]),
-  ],
+  (extensions): Extensions =>
+    Object.fromEntries(
+      extensions.flatMap(({ tag, body }) => {
+        const known = KNOWN_EXTENSIONS[tag - 1];
+        return known === undefined ? [] : [[known[0], decode(known[1], body)]];
+      }),
+    ),
+  (given) =>
+    KNOWN_EXTENSIONS.flatMap(([name, codec], at) =>
+      given[name] === undefined ? [] : [{ tag: at + 1, body: encode(codec, given[name]) }],
+    ),
 );
 
 const IDENTITY = merge(

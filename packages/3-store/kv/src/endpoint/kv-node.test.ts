@@ -11,7 +11,7 @@ test('a node serves clients with its own endpoint options, and closes its storag
   const files = new MemoryFiles();
   const start = async () =>
     startKvNode({
-      config: { listen: ['mem://n1:1'], seeds: ['mem://n1:1'], numGroups: 2 },
+      config: { listen: ['mem://n1:1'], seeds: ['mem://n1:1'], founders: 1, numGroups: 2 },
       transports: [new MemoryNetwork({ runtime }).transport('n1', { runtime })],
       storage: await openStorage({ files, runtime }),
       runtime,

@@ -1,7 +1,9 @@
 import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
 import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
+import { JOIN_OPTION } from '@flotilla/cluster/internal';
 import {
   check,
+  checkNoneUnset,
   checkOptions,
   FLAG,
   FUNCTION,
@@ -114,7 +116,9 @@ export async function replicateMachines(options: TypedOptions): Promise<MemberOf
   });
 }
 
-function fromList({ id, members, join, ...rest }: MemberList): ServeOptions {
+function fromList(options: MemberList): ServeOptions {
+  checkNoneUnset(options, JOIN_OPTION);
+  const { id, members, join, ...rest } = options;
   const clash = ['seeds', 'nodeId'].find((name) => name in rest);
   if (clash !== undefined) throw invalidConfig(clash, 'give either id and members, or listen and seeds');
   check('id', id, POSITIVE);
@@ -132,6 +136,7 @@ function fromList({ id, members, join, ...rest }: MemberList): ServeOptions {
     // Five listed members are meant to survive two failures.
     ...(addresses.size >= 5 && { replicationFactor: 5 }),
     ...(join === true && { existingCluster: true }),
+    ...(addresses.size === 1 && { founders: 1 }),
     advertise: [own],
     ...rest,
     listen: rest.listen ?? own,

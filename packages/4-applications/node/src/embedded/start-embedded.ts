@@ -1,5 +1,5 @@
 import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotilla/cluster';
-import { groupStopped, knownOptions, whenVoting } from '@flotilla/cluster/internal';
+import { FOUNDING_OPTIONS, groupStopped, knownOptions, whenVoting } from '@flotilla/cluster/internal';
 import {
   check,
   checkNoneUnset,
@@ -126,6 +126,7 @@ function withLists(options: ServeOptions): WithLists {
 }
 
 function serverConfig(options: WithLists): ServerConfig {
+  checkNoneUnset(options, FOUNDING_OPTIONS);
   checkOptions(options, RULES);
   const nodeNames = Object.keys(CLUSTER_SETTINGS);
   const given = knownOptions('', options, [
@@ -146,7 +147,11 @@ function serverConfig(options: WithLists): ServerConfig {
   check('listenPages', pages, LIST);
   return {
     ...shared,
-    node: { ...node, listen: [...addresses, ...pages], seeds: options.seeds ?? addresses },
+    node: {
+      ...(options.seeds === undefined && { seeds: addresses, founders: 1 }),
+      ...node,
+      listen: [...addresses, ...pages],
+    },
     given: new Set(Object.keys(node)),
     http: http ?? '',
     httpApi: options.httpApi ?? 'off',

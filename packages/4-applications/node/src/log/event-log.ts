@@ -13,6 +13,7 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'peer.refused',
   'join.attempt_failed',
   'founding.waiting',
+  'storage.copied',
   'epoch.persist_failed',
   'storage.full',
   'storage.renewed',

@@ -2,6 +2,8 @@ import { lookup } from 'node:dns/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing/internal';
+import type { GrownCluster } from '../lifecycle/grown-cluster.js';
+import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { Logger } from '../log/logger.js';
 import { bindError } from './preconditions.js';
 import type { ServerConfig } from './server-config.js';
@@ -36,6 +38,29 @@ export async function checkOwnSeeds(seeds: readonly string[], own: readonly stri
     `no seed is this server's own address. ${unused.text} is on this computer, but the server listens on ${[...new Set(own)].join(', ')}. ` +
     'Listen on that address, or correct the seeds';
   throw invalidConfig('seeds', reason);
+}
+
+/** Servers that start together have a cluster by then (ms). */
+const EMPTY_REPORT_MS = 15_000;
+
+/** Says why a server with an empty folder has no cluster, also to a program that has asked for no log. */
+export function warnWhileEmpty(
+  node: ClusterNode,
+  grown: GrownCluster | undefined,
+  { runtime, logger }: Pick<ServerLifecycle, 'runtime' | 'logger'>,
+): Disposable {
+  if (node.clusterId === undefined && grown !== undefined && grown.others.length > 0) {
+    const note =
+      `this server had a cluster with ${grown.others.join(', ')}, and its folder is empty. It joins that cluster, so ` +
+      `start those servers. If the cluster is gone for good, delete ${grown.path}`;
+    logger.warn('data_folder.empty', { note });
+  }
+  const timer = runtime.setTimer(EMPTY_REPORT_MS, () => {
+    const { lifecycle } = node;
+    if (node.nodeId === 0 && lifecycle.phase === 'bootstrapping')
+      logger.warn('data_folder.empty', { note: lifecycle.waitingFor });
+  });
+  return { [Symbol.dispose]: () => timer.cancel() };
 }
 
 const NOTES = {

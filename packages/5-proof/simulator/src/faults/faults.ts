@@ -2,6 +2,7 @@ import { CLOCK_FAULTS } from './clock-faults.js';
 import { CORRUPTION_FAULTS } from './corruption-faults.js';
 import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
+import { FOLDER_FAULTS } from './folder-faults.js';
 import { MEMBERSHIP_FAULTS } from './membership-faults.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { OVERLOAD_FAULTS } from './overload-faults.js';
@@ -15,6 +16,7 @@ export const FAULTS: readonly Fault[] = [
   ...CORRUPTION_FAULTS,
   ...CLOCK_FAULTS,
   ...PROCESS_FAULTS,
+  ...FOLDER_FAULTS,
   ...MEMBERSHIP_FAULTS,
   ...SNAPSHOT_FAULTS,
   ...OVERLOAD_FAULTS,

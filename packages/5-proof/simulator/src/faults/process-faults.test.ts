@@ -204,6 +204,30 @@ describe('missing disks', () => {
     expect(faulty.count('disk-missing')).toBe(1);
   });
 
+  test('most-disks-missing: a majority of the seeds founds no second cluster', async () => {
+    const [before] = clusterIds();
+    const action = faulty.action('most-disks-missing');
+    faulty.inject(action);
+    await faulty.run(30_000);
+    expect([...faulty.cluster.withoutDisk.values()].map(({ running }) => running?.clusterId)).toEqual([
+      undefined,
+      undefined,
+    ]);
+    faulty.heal(action);
+    await faulty.until(() => faulty.isHealthy());
+    expect(clusterIds()).toEqual([before, before, before]);
+  });
+
+  test.for(['old-copy', 'old-copy-starts-first'])('%s: the node keeps its id, and catches up', async (kind) => {
+    const { nodeId, disk } = faulty.node('n2');
+    const action = faulty.action(kind, { ...on('n2'), durationMs: 10_000 });
+    faulty.inject(action);
+    await faulty.until(() => disk.isCopy);
+    faulty.heal(action);
+    await faulty.until(() => !disk.isCopy && faulty.isHealthy());
+    expect([faulty.node('n2').nodeId, faulty.count(kind)]).toEqual([nodeId, 1]);
+  });
+
   test('all-disks-missing: no node founds a second cluster', async () => {
     const [before] = clusterIds();
     const action = faulty.action('all-disks-missing');

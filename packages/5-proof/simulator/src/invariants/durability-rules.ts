@@ -55,7 +55,7 @@ interface Promised {
 
 /**
  * After a restart, term and vote are consistent with all messages the node has sent. That includes the messages of
- * dropped replicas. Only a wiped computer starts without promises.
+ * dropped replicas. Only a computer with an empty disk, or with an old copy, starts without promises.
  */
 export const restartKeepsPromises: InvariantFactory = defineInvariant('restart-keeps-promises', (hooks) => {
   const { on, onReplica, fail } = hooks;
@@ -73,7 +73,7 @@ export const restartKeepsPromises: InvariantFactory = defineInvariant('restart-k
     if (type === MessageType.AppResp && !reject && index > 0) promisedBy(replica).acknowledgedIn = term;
   });
   on('node-ended', ({ node, how }) => {
-    if (how === 'wiped') promises.delete(node);
+    if (how === 'wiped' || how === 'put-back') promises.delete(node);
   });
   on('recovered', ({ node, life, groups }) => {
     for (const { group, hardState } of groups) {

@@ -85,8 +85,8 @@ export type ObservationKind = Observation['kind'];
 /** The observation of one kind. */
 export type ObservationOf<K extends ObservationKind> = Observation & { readonly kind: K };
 
-/** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. */
-export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped';
+/** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. `put-back`: it is an old copy. */
+export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped' | 'put-back';
 
 /** The status that a node reports at one moment. */
 export interface NodeFigures {

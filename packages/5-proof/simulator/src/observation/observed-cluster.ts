@@ -304,6 +304,8 @@ export class ObservedCluster {
       this.#registerDisk(computer, image);
     }
     for (const [group, image] of computer.diskBefore) image.isGone = !computer.disk.has(group);
+    if (computer.isPutBack) computer.diskBefore = new Map(computer.disk);
+    computer.isPutBack = false;
   }
 
   // The process
@@ -322,11 +324,12 @@ export class ObservedCluster {
     computer.isUp = false;
     computer.ended = how;
     computer.figures = undefined;
-    if (how !== 'wiped') return;
+    if (how !== 'wiped' && how !== 'put-back') return;
     for (const image of computer.disk.values()) image.isGone = true;
     computer.disk.clear();
     computer.inFlight = [];
-    computer.nodeId = 0;
+    computer.isPutBack = how === 'put-back';
+    if (how === 'wiped') computer.nodeId = 0;
   }
 
   #closeAll(computer: ObservedComputer): void {

@@ -27,6 +27,8 @@ export class ObservedComputer {
   /** The durable contents and the in-flight batches just before the last recovery. */
   diskBefore: ReadonlyMap<number, DiskImage> = new Map();
   inFlightBefore: readonly LogBatch[] = [];
+  /** The disk is an old copy, whose contents only the next recovery shows. @internal */
+  isPutBack = false;
   /** The last polled status of the current process. */
   figures: NodeFigures | undefined = undefined;
 

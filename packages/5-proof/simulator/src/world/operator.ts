@@ -144,7 +144,7 @@ export class Operator<Cluster extends OperatedCluster> {
   /** The computer gets an empty disk, and its node joins under a new id. */
   rejoin(name: string): void {
     const node = this.cluster.node(name);
-    // Two empty seeds can be a majority, which would found a second cluster (docs/reference/servers.md).
+    // If all seeds were empty, they would found a second cluster (docs/reference/servers.md).
     const isAnotherEmpty = [...this.cluster.nodes.values()].some(
       (other) => other !== node && other.nodeId === undefined,
     );

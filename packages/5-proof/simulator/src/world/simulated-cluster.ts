@@ -207,14 +207,14 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   }
 
   /**
-   * A sole seed is its own majority. Once its cluster grows, it is configured as docs/reference/servers.md says. So is
+   * A sole seed has nobody to ask. Once its cluster grows, it is configured as docs/reference/servers.md says. So is
    * a computer that was removed, since all seeds may have been.
    */
-  #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
+  #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'founders' | 'existingCluster'> {
     const computers = this.names.filter((computer) => /^n\d+$/.test(computer));
     const hasGrown = name === 'n1' && this.#seeds.length === 1 && computers.length > 1;
     if (hasGrown || this.neverFounding.has(name)) return { seeds: computers.map(addressOf), existingCluster: true };
-    return { seeds: this.#seeds, existingCluster: false };
+    return { seeds: this.#seeds, founders: this.#seeds.length, existingCluster: false };
   }
 
   /** The computer is never started again, and the operator removes its node. */

@@ -48,6 +48,8 @@ export class SimulatedDisk {
   onCall: ((call: FilesCall) => FilesFault | undefined) | undefined;
   /** Whether a fault has changed its data since it was last empty. Only then may a process find it corrupt. */
   isDamaged = false;
+  /** Its copy mark: whether it is a copy whose node has not caught up yet. @internal */
+  isCopy = false;
   /** The files of tenants, whose calls block. They share the faults and the capacity of the others. @internal */
   tenantFiles: FolderNode = new FolderNode();
   readonly #options: SimulatedDiskOptions;
@@ -87,6 +89,10 @@ export class SimulatedDisk {
     this.#runtime = runtime;
     const storage = await openStorage({ files, runtime, segmentBytes });
     if (this.#files === files) this.#storage = storage;
+    const set = (isCopy: boolean): void => {
+      if (!files.isDead) this.isCopy = isCopy;
+    };
+    Object.assign(storage.catalog, { copyMark: { isCopy: this.isCopy, path: 'copy-mark', set } });
     return storage;
   }
 
@@ -200,12 +206,23 @@ export class SimulatedDisk {
     this.#files = files;
   }
 
+  /** Copies all files, and returns the function that puts the copy back once the computer is down. @internal */
+  copy(): () => void {
+    const [files, tenantFiles] = [this.#files.fork('all'), this.tenantFiles.afterPowerCut('all')];
+    return () => {
+      this.replaceBy(files);
+      this.tenantFiles = tenantFiles;
+      this.isCopy = true;
+    };
+  }
+
   /** Empties the disk. */
   wipe(): void {
     this.crash('none');
     this.#files = new MemoryFiles();
     this.tenantFiles = new FolderNode();
     this.isDamaged = false;
+    this.isCopy = false;
     this.#writes.length = 0;
   }
 }

@@ -124,6 +124,16 @@ export class SimulatedNode extends InProcessNode<ClusterNode, SimulatedDisk> {
     this.#options.observer.observe({ kind: 'node-ended', node: this.name, life: this.#starts, how: 'wiped' });
   }
 
+  /** Copies its disk, and returns the function that kills the process and puts the copy back. @internal */
+  copyDisk(): () => void {
+    const putBack = this.disk.copy();
+    return () => {
+      this.kill();
+      putBack();
+      this.#options.observer.observe({ kind: 'node-ended', node: this.name, life: this.#starts, how: 'put-back' });
+    };
+  }
+
   /** Pauses the process and keeps its connections. Its clock either continues or stops too. */
   pause(clock: 'goes-on' | 'stands-still' = 'goes-on'): void {
     if (!this.isUp || this.#paused) return;

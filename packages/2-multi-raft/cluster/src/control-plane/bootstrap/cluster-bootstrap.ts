@@ -1,6 +1,6 @@
 import { FlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo, votersAtRest } from '@flotilla/routing/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { unexpected } from '../../host/peers/link-errors.js';
@@ -49,8 +49,6 @@ export interface Membership {
 
 /** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
 const JOIN_ANSWER_TIMEOUT_MS = 8_000;
-/** How long a name that has just appeared gets for its other addresses (ms). */
-const NEW_NAME_MS = 5_000;
 /** The default id of a founder. */
 export const FOUNDER_ID = 1;
 
@@ -81,20 +79,16 @@ export class ClusterBootstrap {
 
   /** Whether a seed leads to this node now, because its name has only just appeared in DNS. */
   async #hasBecomeSeed(): Promise<boolean> {
-    const { runtime, seeds, signal } = this.#options;
-    const findings = await seeds.survey();
-    if (!seeds.includeSelf) return false;
-    // A name that shows only this node may not have got its other addresses yet.
-    if (findings.size === 1) await delay(runtime, NEW_NAME_MS, signal);
-    return true;
+    const { seeds } = this.#options;
+    await seeds.survey();
+    return seeds.includeSelf;
   }
 
   #agree(): Promise<FoundingAgreement> {
     const { runtime, config, lifecycle, claim, onEvent, signal } = this.#options;
     return agreeOnFounding({
       runtime,
-      forced: config.forceBootstrap,
-      founders: config.founders,
+      settings: config,
       survey: () => this.#options.seeds.survey(),
       claim,
       waiting: (reason) => {

@@ -12,8 +12,7 @@ async function claimsDuringSurveys(answers: readonly SeedFinding[]): Promise<boo
   let claimed: string | undefined;
   const agreeing = agreeOnFounding({
     runtime: world.createRuntime(),
-    forced: false,
-    founders: undefined,
+    settings: { seeds: ['mem://a', 'mem://b'], forceBootstrap: false },
     survey: async () => {
       const answer = answers[claims.length] ?? FREE;
       claims.push(claimed !== undefined);

@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes/internal';
 import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import { CLUSTER_ID_BYTES } from '@flotilla/wire/internal';
 import { joinRejected } from '../metadata/cluster-errors.js';
-import { decideFounding, type FoundingDecision } from './founding-decision.js';
+import { decideFounding, type FoundingDecision, type FoundingSettings } from './founding-decision.js';
 import { countServers, type SeedFindings } from './seed-survey.js';
 
 /**
@@ -14,19 +14,11 @@ const OTHERS_RETRY_MS = 250;
 const RETRY_MAX_MS = 1_000;
 /** The longest time that a seed waits for smaller seeds to join first (ms). */
 const JOIN_ORDER_TIMEOUT_MS = 1_000;
-/**
- * After its start, a founder gives silent seeds this long to answer (ms). A seed that started at the same time may hold
- * a restored or recovered cluster, of which the empty majority knows nothing.
- */
-const ALL_SEEDS_TIMEOUT_MS = 3_000;
 
 /** Options for `agreeOnFounding`. */
 export interface FoundingAgreementOptions {
   readonly runtime: Runtime;
-  /** Found without a majority of the seeds. */
-  readonly forced: boolean;
-  /** See the setting `founders`. */
-  readonly founders: number | undefined;
+  readonly settings: FoundingSettings;
   /** Asks all seeds whether they belong to a cluster. */
   readonly survey: () => Promise<SeedFindings>;
   /** Announces the cluster id in hellos. Undefined withdraws it. */
@@ -53,10 +45,9 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
   const { runtime, waiting, signal } = options;
   let lastReason: string | undefined;
   let joinsAtMs = Infinity;
-  const needsAllUntilMs = runtime.now() + ALL_SEEDS_TIMEOUT_MS;
   let mayClaim = false;
   for (let round = 1; ; round++) {
-    const decision: Decision = await decide(options, runtime.now() < needsAllUntilMs, mayClaim);
+    const decision: Decision = await decide(options, mayClaim);
     if (decision.kind === 'found') return decision;
     if (decision.kind === 'join') {
       joinsAtMs = Math.min(joinsAtMs, runtime.now() + JOIN_ORDER_TIMEOUT_MS);
@@ -83,12 +74,12 @@ type Wait = Extract<FoundingDecision, { kind: 'wait' }> & {
 type Decision = Extract<FoundingDecision, { kind: 'join' }> | Wait | Extract<FoundingAgreement, { kind: 'found' }>;
 
 /** @param mayClaim The survey before the claim has succeeded already. Safety rests only on the survey after it */
-async function decide(options: FoundingAgreementOptions, needsAll: boolean, mayClaim: boolean): Promise<Decision> {
-  const first = mayClaim ? undefined : await ask(options, needsAll);
+async function decide(options: FoundingAgreementOptions, mayClaim: boolean): Promise<Decision> {
+  const first = mayClaim ? undefined : await ask(options);
   if (first !== undefined && first.kind !== 'found') return first;
   const clusterId = toHex(options.runtime.randomBytes(CLUSTER_ID_BYTES));
   options.claim(clusterId);
-  const second = await ask(options, needsAll);
+  const second = await ask(options);
   if (second.kind === 'found') return { kind: 'found', clusterId, servers: second.servers };
   options.claim(undefined);
   return second.kind === 'wait' ? { ...second, withdrew: true } : second;
@@ -96,23 +87,17 @@ async function decide(options: FoundingAgreementOptions, needsAll: boolean, mayC
 
 async function ask(
   options: FoundingAgreementOptions,
-  needsAll: boolean,
 ): Promise<Extract<FoundingDecision, { kind: 'join' }> | Wait | { readonly kind: 'found'; readonly servers: number }> {
-  const { survey, forced, signal } = options;
+  const { survey, settings, signal } = options;
   const findings = await survey();
   // An aborted request proves nothing.
   signal.throwIfAborted();
-  const decision = decideFounding(findings, forced, options.founders);
-  const silent = [...findings].flatMap(([seed, { kind }]) => (kind === 'silent' ? seed : []));
-  if (decision.kind === 'found' && needsAll && !forced && silent.length > 0) {
-    const reason = `no answer from ${silent.join(', ')} yet. The cluster is founded without it in a moment`;
-    return { kind: 'wait', reason, isSmallest: true, onlyLacksAnswers: true };
-  }
-  if (decision.kind === 'found') return { kind: 'found', servers: countServers(findings, options.founders).all };
+  const decision = decideFounding(findings, settings);
+  if (decision.kind === 'found') return { kind: 'found', servers: countServers(findings, settings.founders).all };
   if (decision.kind === 'join') return decision;
   if (decision.kind === 'wait') {
-    const hasRival = [...findings.values()].some(({ kind }) => kind === 'founding');
-    return { ...decision, onlyLacksAnswers: decision.isSmallest && silent.length > 0 && !hasRival };
+    const kinds = new Set([...findings.values()].map(({ kind }) => kind));
+    return { ...decision, onlyLacksAnswers: decision.isSmallest && kinds.has('silent') && !kinds.has('founding') };
   }
   const { by, error } = decision;
   throw joinRejected(

@@ -11,45 +11,43 @@ const free = (incarnation: string): SeedFinding => ({ kind: 'free', incarnation 
 const error = new FlotillaError('Unauthorized', { message: 'your certificate', details: { reason: 'expired' } });
 
 /** Decides for seeds mem://0, mem://1, … */
-const decide = (findings: readonly SeedFinding[], forced = false) =>
-  decideFounding(new Map(findings.map((finding, place) => [`mem://${place}`, finding])), forced);
+function decide(findings: readonly SeedFinding[], forceBootstrap = false, more = {}) {
+  const found = new Map(findings.map((finding, place) => [`mem://${place}`, finding]));
+  return decideFounding(found, { seeds: [...found.keys()], forceBootstrap, ...more });
+}
 
 describe('the smallest seed founds the cluster', () => {
   test.each([
-    ['if it is the only seed', [self]],
-    ['if one of two other seeds answers', [self, free('b'), silent]],
-    ['if both other seeds answer', [self, free('b'), free('c')]],
-    ['if two of four other seeds answer', [self, free('b'), silent, silent, free('c')]],
-    ['if both seeds are its own addresses', [self, self]],
-  ])('%s', (_, findings) => {
-    expect(decide(findings)).toEqual({ kind: 'found' });
+    ['if all other seeds answer', [self, free('b'), free('c')], undefined],
+    ['if a server has two addresses', [self, self, free('b'), free('b')], undefined],
+    ['if it is the only seed, and the only founder', [self], 1],
+  ])('%s', (_, findings, founders) => {
+    expect(decide(findings, false, { founders })).toEqual({ kind: 'found' });
   });
 
   test.each([
-    ['with one of two seeds', [self, silent], '2 of 2 seeds', 'mem://1'],
-    ['with one of three', [self, silent, silent], '2 of 3 seeds', 'mem://1, mem://2'],
-    ['with two of four', [self, free('b'), silent, silent], '3 of 4 seeds', 'mem://2, mem://3'],
-    [
-      'by counting another node twice',
-      [self, free('b'), free('b'), silent, silent],
-      '3 of 4 seeds',
-      'mem://3, mem://4',
-    ],
-    ['by counting itself twice', [self, self, silent], '2 of 2 seeds', 'mem://2'],
-  ])('but not %s, and names the silent seeds', (_, findings, needed, missing) => {
-    expect(decide(findings)).toMatchObject({ kind: 'wait', reason: expect.stringContaining(needed) });
-    expect(decide(findings)).toMatchObject({ reason: expect.stringMatching(new RegExp(`No answer from ${missing}$`)) });
+    [[self, silent], 'mem://1'],
+    [[self, free('b'), silent], 'mem://2'],
+    [[self, free('b'), silent, silent, free('c')], 'mem://2, mem://3'],
+    [[silent, self, free('c')], 'mem://0'],
+  ])('but not while a seed is silent, whatever the number of founders: %#', (findings, missing) => {
+    for (const founders of [undefined, 1])
+      expect(decide(findings, false, { founders })).toMatchObject({
+        kind: 'wait',
+        reason: expect.stringContaining(`no answer from ${missing}.`),
+      });
   });
 
-  test('and every other seed waits for the smallest seed, even if that one does not answer', () => {
-    expect(decide([free('a'), self, free('c')])).toMatchObject({
-      kind: 'wait',
-      reason: expect.stringContaining('mem://0'),
-    });
-    expect(decide([silent, self, free('c')])).toMatchObject({
-      kind: 'wait',
-      reason: expect.stringContaining('no answer from mem://0'),
-    });
+  test.each([
+    ['only this node', ['mem://app:1'], [self]],
+    ['several servers', ['mem://app:1'], [self, free('b')]],
+    ['several servers over two transports', ['ws://app:1', 'quic://app:1'], [self, free('b')]],
+  ])('but not without founders if a name shows %s', (_, seeds, findings) => {
+    expect(decide(findings, false, { seeds })).toMatchObject({ reason: expect.stringContaining('set founders') });
+  });
+
+  test('and every other seed waits for it', () => {
+    expect(decide([free('a'), self, free('c')])).toMatchObject({ reason: expect.stringContaining('mem://0') });
   });
 });
 

@@ -150,7 +150,7 @@ function retryable(address: string, cause: unknown, signal: AbortSignal): Flotil
 export function noSeeds(): FlotillaError {
   return new FlotillaError('JoinNoSeeds', {
     message:
-      'no seeds are set. Set seeds to the addresses of the servers of the cluster, this one among them if it may found a new cluster',
+      'no seeds are set. Set seeds to the addresses of the servers of the cluster. For a new cluster of one server, give its own address, and set founders to 1',
     details: {},
   });
 }

@@ -11,7 +11,9 @@ import {
   HostCatalog,
   type HostRecord,
   readHostRecord,
+  STARTS,
 } from '../../host/catalog/host-catalog.js';
+import type { StartRecord } from '../../host/catalog/known-starts.js';
 import { publishStaged, type StagedSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import {
   decodeMetadataState,
@@ -69,9 +71,9 @@ export class NodeCatalog extends HostCatalog {
     };
   }
 
-  /** Records the incarnation of the disk and the epoch of this start. */
-  saveStart(incarnation: string, hostEpoch: number): Promise<void> {
-    return this.save([INCARNATION.set(incarnation), HOST_EPOCH.set(hostEpoch)]);
+  /** Records the incarnation of the disk, and the epoch and the time of this start. */
+  saveStart(incarnation: string, hostEpoch: number, starts?: StartRecord): Promise<void> {
+    return this.save([INCARNATION.set(incarnation), HOST_EPOCH.set(hostEpoch), STARTS.set(starts)]);
   }
 
   /** Records, in one transaction, that the node belongs to a cluster. */

@@ -140,8 +140,9 @@ function advice(rivals: readonly Finding[]): string {
   const seeds = rivals.map(({ label }) => label).join(', ');
   return (
     `this server was restored or recovered as a cluster of its own, and found another cluster at ${seeds}. ` +
-    'If several servers were restored, keep one folder: the one that has served, if any. If the others started empty, ' +
-    'they have founded a cluster without your data: keep this folder. Start the others with empty data folders and ' +
-    'existingCluster, and restart this server. If the other cluster is unrelated or gone, correct the seeds'
+    'If that cluster serves your data, leave its servers alone: restart this server with an empty folder, and it joins. ' +
+    'Only if it has none of your data, because its servers started empty or were restored too and have never served, ' +
+    'move their folders aside, and start them with empty ones and existingCluster. ' +
+    'If the other cluster is unrelated or gone, correct the seeds'
   );
 }

@@ -7,6 +7,7 @@ import { Seeds } from './seeds.js';
 
 const NAME = 'ws://app.test:7000';
 const OWN = 'ws://10.0.0.1:7000';
+const SETTINGS = { seeds: [NAME], forceBootstrap: false };
 type Answers = Record<string, 'self' | 'free' | 'member' | 'silent'>;
 
 /** Seeds whose name has these addresses. The test may change them. */
@@ -31,14 +32,14 @@ test.each<[string, string, number | undefined, Answers]>([
   ['join', 'a member beside the node', undefined, { '10.0.0.1': 'self', '10.0.0.2': 'member' }],
   ['join', 'a member, and fewer servers than founders', 3, { '10.0.0.2': 'member' }],
   ['wait', 'a silent server beside the node', undefined, { '10.0.0.1': 'self', '10.0.0.2': 'silent' }],
-  ['found', 'the node, and its unused IPv6 address', undefined, { '10.0.0.1': 'self', 'fd00::1': 'silent' }],
+  ['found', 'the node, and its unused IPv6 address', 1, { '10.0.0.1': 'self', 'fd00::1': 'silent' }],
   ['wait', 'only one of three founders', 3, { '10.0.0.1': 'self' }],
   ['wait', 'two of three founders', 3, { '10.0.0.1': 'self', '10.0.0.2': 'free' }],
   ['wait', 'other founders, but not yet the node', 2, { '10.0.0.2': 'free', '10.0.0.3': 'free' }],
   ['wait', 'no address yet', 1, {}],
   ['found', 'all founders', 3, { '10.0.0.1': 'self', '10.0.0.2': 'free', '10.0.0.3': 'free' }],
 ])('a node decides to %s if its seed name shows %s', async (kind, _, founders, answers) => {
-  expect(decideFounding(await seedsWith(answers).survey(), false, founders).kind).toBe(kind);
+  expect(decideFounding(await seedsWith(answers).survey(), { ...SETTINGS, founders }).kind).toBe(kind);
 });
 
 test('a name that led to this node is looked up again', async () => {
@@ -47,14 +48,14 @@ test('a name that led to this node is looked up again', async () => {
   await seeds.survey();
   expect(seeds.others).toEqual([]);
   Object.assign(answers, { '10.0.0.2': 'free', '10.0.0.3': 'member' });
-  expect(decideFounding(await seeds.survey(), false).kind).toBe('join');
+  expect(decideFounding(await seeds.survey(), SETTINGS).kind).toBe('join');
   expect(seeds.others).toEqual([NAME]);
   expect(await seeds.memberBehind(NAME)).toBe('10.0.0.3');
 });
 
 test('in a list of servers, the unused addresses of one do not count as silent servers', async () => {
   const seeds = seedsWith({ '10.0.0.2': 'free', '10.1.0.2': 'silent', '10.2.0.2': 'silent' }, [OWN, NAME]);
-  expect(decideFounding(await seeds.survey(), false).kind).toBe('found');
+  expect(decideFounding(await seeds.survey(), { ...SETTINGS, seeds: [OWN, NAME] }).kind).toBe('found');
 });
 
 /** A seed beside this node. Its dials end after `dial.ms`. A survey gives its finding, and its own duration in ms. */

@@ -1,3 +1,4 @@
+import { checkNoneUnset, type GuardedOptions } from '@flotilla/errors/internal';
 import { SERVING_LEVEL } from '@flotilla/wire/internal';
 import { GROUP_LIMITS, type GroupLimits } from '../../host/group/group-options.js';
 import {
@@ -58,13 +59,13 @@ export interface ClusterNodeConfig {
   readonly advertise?: readonly string[];
   /**
    * URLs of nodes that may found the cluster or know it, including this one if it may found. All of them need the same
-   * list: the smallest founds the cluster, as soon as a majority says that there is none. A name stands for all its
+   * list: the smallest founds the cluster, as soon as all say that there is none. A name stands for all its
    * addresses.
    */
   readonly seeds?: readonly string[];
   /**
-   * How many servers the seeds must lead to before a cluster is founded (default: a majority of those that they show).
-   * Set it if a seed is one name for all servers, which may at first show only this one. It does not delay a join.
+   * How many servers the seeds must lead to before a cluster is founded (default: all of a list). A single seed
+   * needs it, since one name for all servers may at first show only this one. It does not delay a join.
    */
   readonly founders?: number;
   /**
@@ -165,11 +166,11 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   listen: addresses('addresses for peers and clients (ws:, wss:, quic:)'),
   advertise: addresses('addresses that others dial (default: those it listens on)'),
   seeds: addresses(
-    'addresses of the first nodes, the same list on all of them: the smallest founds the cluster once a majority is up',
+    'addresses of the first nodes, the same list on all of them: the smallest founds the cluster once all are up',
     [],
   ),
   founders: integer(
-    'servers that must be running before a cluster is founded; set it if one seed name stands for all of them',
+    'servers that must be running before a cluster is founded; a single seed needs it, as an address or as one name for all servers',
     { min: 1, max: 64 },
   ),
   numGroups: integer('data groups, fixed at bootstrap', { min: 1, max: GROUPS_MAX, default: 8 }),
@@ -256,6 +257,13 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   limits: withoutDefaults(GROUP_LIMITS),
 };
 
+/** The options without which a server may found a cluster. */
+export const FOUNDING_OPTIONS: GuardedOptions = {
+  seeds: 'found a cluster of one server',
+  founders: 'wait for each server of a list of seeds',
+  existingCluster: 'let this server found a cluster',
+};
+
 /** A validated configuration with all defaults filled in, except those of `limits`. */
 export interface CheckedClusterConfig extends Required<
   Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'founders' | 'joinRetry' | 'compaction'>
@@ -310,6 +318,7 @@ export function checkClusterConfig(
   canonical: (address: string) => string,
 ): CheckedClusterConfig {
   if (!Array.isArray(config.listen)) refuseOption('listen', 'must be a list of URLs; an empty one listens nowhere');
+  checkNoneUnset(config, FOUNDING_OPTIONS);
   const settings = checkSettings(CLUSTER_SETTINGS, config, canonical) as CheckedClusterConfig;
   const hasFixedLimit = (config.compaction?.entries ?? config.compaction?.bytes) !== undefined;
   const compaction = { logPercent: hasFixedLimit ? 0 : DEFAULT_LOG_PERCENT, ...settings.compaction };

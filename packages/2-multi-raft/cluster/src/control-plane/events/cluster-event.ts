@@ -39,6 +39,8 @@ type GroupEvent =
 type NodeEvent =
   /** The node entered another phase, such as `joining`, `ready` or `failed`. */
   | { readonly name: 'lifecycle.changed'; readonly phase: LifecyclePhase; readonly detail: string }
+  /** The data folder is a copy, and may be an old one. The node does not vote until the members in `reason` answer. */
+  | { readonly name: 'storage.copied'; readonly reason: string }
   /** The node could not save its view of the cluster to disk. */
   | { readonly name: 'catalog.save_failed'; readonly error: string }
   /**

@@ -7,7 +7,9 @@ import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { INCARNATION_BYTES, SERVING_LEVEL } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
+import { NO_STARTS, withStart } from '../../host/catalog/known-starts.js';
 import { nodeStops } from '../../host/errors.js';
+import { CopiedFolder } from '../../host/group-set/copied-folder.js';
 import { Observers } from '../../host/group-set/observers.js';
 import { validateLevel } from '../../host/peers/hello-validation.js';
 import { livenessCallbacks } from '../../host/peers/host-liveness.js';
@@ -61,6 +63,7 @@ export class NodeLifecycle extends Lifecycle {
   readonly links: PeerLinks;
   readonly requests: PeerRequests;
   readonly observers: Observers;
+  readonly folder: CopiedFolder;
   readonly eventCounts: Map<ClusterEventName, number> = new Map();
   readonly #abort = new AbortController();
   /** The id of the cluster that this node is about to found. */
@@ -92,6 +95,15 @@ export class NodeLifecycle extends Lifecycle {
       save: (epoch) => this.#saveEpoch(epoch),
       onEvent: this.#emit,
     });
+    const { starts = NO_STARTS } = record;
+    this.folder = new CopiedFolder({
+      runtime,
+      mark: options.catalog.copyMark,
+      // Pages come and go, and never vote.
+      starts: config.voter ? withStart(starts, runtime.wallClock()) : NO_STARTS,
+      save: (changed) => catalog.saveStarts(changed),
+      waiting: (reason) => this.#emit({ name: 'storage.copied', reason }),
+    });
     this.links = this.#newLinks();
     this.view.watch((state, previous) => {
       if (refusalCount(state) > refusalCount(previous)) this.links.closeRevoked();
@@ -121,7 +133,7 @@ export class NodeLifecycle extends Lifecycle {
 
   /** Opens storage and listeners. @throws AddressInUse, StorageFailed, InvalidConfig */
   async open(): Promise<void> {
-    await this.#catalog.saveStart(this.incarnation, this.hostEpoch);
+    await this.#catalog.saveStart(this.incarnation, this.hostEpoch, this.folder.starts.record);
     this.#log = await this.#options.log(0);
     const listening: string[] = [];
     for (const address of this.config.listen) listening.push(await this.links.listen(address));
@@ -264,7 +276,7 @@ export class NodeLifecycle extends Lifecycle {
       failed: (error) => void this.stopAfter(error),
     });
     this.member = member;
-    await member.start();
+    await this.folder.watch(member.data.groups, () => member.start());
   }
 
   /** Stops the groups after a fatal error. The status stays readable. */
@@ -306,7 +318,9 @@ export class NodeLifecycle extends Lifecycle {
         addresses: this.addresses,
         levelMax: this.config.maxClusterLevel,
         clusterLevel: Math.max(this.view.state.level, SERVING_LEVEL),
+        starts: this.folder.starts.forHello(this.nodeId),
       }),
+      checkMember: (hello) => this.folder.check(this.nodeId, hello),
       serve: (from, body, signal) => this.requests.serve(from, body, signal),
       ...livenessCallbacks(() => this.member?.liveness),
       fetchTopology: (request) => this.#pullMetadata(request),
@@ -314,7 +328,10 @@ export class NodeLifecycle extends Lifecycle {
       checkClient: (remote, hello) => this.#checkClient?.(remote, hello),
       greeting: (remote, hello) => this.#greeting?.(remote, hello),
       epochSeen: (epoch) => this.epoch.observe(epoch),
-      connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),
+      connected: (node, hostEpoch) => {
+        this.folder.starts.remember(this.links.helloOf(node));
+        this.member?.peerConnected(node, hostEpoch);
+      },
       reconnected: (node) => this.member?.control.peerConnected(node),
       isRevoked: (pin) => this.view.state.access.certificates.has(pin),
       evicted: (error) => void this.stopAfter(error),
@@ -362,6 +379,7 @@ export class NodeLifecycle extends Lifecycle {
   async #stop(): Promise<void> {
     this.to({ phase: 'stopping' });
     this.#abort.abort(nodeStops());
+    this.folder[Symbol.dispose]();
     await runAll([
       async () => this.member?.stop(),
       () => this.links.close(),

@@ -1,5 +1,6 @@
 import { check, FUNCTION, invalidConfig, LIST, record } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
+import { checkLoneSeed } from '../bootstrap/founding-decision.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 import { checkClusterConfig, type CheckedClusterConfig } from '../config/cluster-config.js';
 import { NodeLifecycle } from './node-lifecycle.js';
@@ -17,6 +18,7 @@ export async function startNode(options: ClusterNodeOptions): Promise<NodeLifecy
     const catalog = new NodeCatalog(parts.catalog);
     const stored = await finishStaged(catalog, parts.snapshots, await catalog.load());
     checkIdentity(config, stored);
+    if (stored.clusterId === undefined) checkLoneSeed(config);
     lifecycle = new NodeLifecycle(parts, config, catalog, stored);
     await lifecycle.open();
   } catch (error) {

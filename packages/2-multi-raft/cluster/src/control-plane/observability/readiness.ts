@@ -64,7 +64,7 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
     {
       name: 'leaders',
       ok: !leaderless.some(isDown),
-      detail: leaderless.length === 0 ? 'all groups on this node have one' : `none known for: ${groupList(leaderless)}`,
+      detail: leaderless.length === 0 ? 'all groups on this node have one' : noLeaders(leaderless, node.folder.problem),
     },
     replicasCheck(node.member, groups),
   ];
@@ -87,6 +87,10 @@ function replicasCheck(member: ClusterMember | undefined, groups: readonly Group
     ok: false,
     detail: listed.length === 0 ? 'catching up' : `catching up: ${listed.join(', ')}`,
   };
+}
+
+function noLeaders(groups: readonly GroupStatus[], cause: string | undefined): string {
+  return `none known for: ${groupList(groups)}${cause === undefined ? '' : `, since ${cause}`}`;
 }
 
 function groupList(groups: readonly GroupStatus[]): string {

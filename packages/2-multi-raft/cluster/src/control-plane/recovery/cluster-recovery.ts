@@ -68,6 +68,7 @@ export class ClusterRecovery {
       clusterId,
       node: ownEntry(nodes, nodeId),
       others: nodes.filter(({ id, state }) => id !== nodeId && state !== 'decommissioned'),
+      voters: this.#state.routing.groups.get(METADATA_GROUP)?.voters ?? [],
       groups: replicaRecoveries(this.#state, nodeId, replicas),
     };
   }

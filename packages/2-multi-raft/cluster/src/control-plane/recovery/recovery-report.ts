@@ -23,6 +23,8 @@ export interface ClusterRecoveryReport {
   readonly node: NodeInfo;
   /** Members that will not belong to the cluster any more. */
   readonly others: readonly NodeInfo[];
+  /** The voters of group 0. */
+  readonly voters: readonly number[];
   /** All groups of the cluster, ascending. */
   readonly groups: readonly ReplicaRecovery[];
 }

@@ -18,6 +18,7 @@ import {
 import { type FlotillaError, isFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';
+import type { StartRecord } from './known-starts.js';
 import { ROSTER, type Roster } from './roster.js';
 
 /** A replica that this node holds, as its catalog lists it. */
@@ -61,6 +62,7 @@ export interface HostRecord {
   readonly roster?: Roster | undefined;
   /** Only for a MultiRaft. */
   readonly leftGroups?: readonly LeftGroup[] | undefined;
+  readonly starts?: StartRecord | undefined;
 }
 
 type CatalogValues = ReadonlyMap<string, Uint8Array>;
@@ -137,6 +139,10 @@ const STANDALONE = new CatalogKey('standalone-member', firstVersion('the member'
 const GROUP_ROSTER = new CatalogKey('roster', firstVersion('the roster', ROSTER));
 const LEFT_GROUP = struct<LeftGroup>({ group: varint, founders: list(varint), successors: list(varint) });
 const LEFT_GROUPS = new CatalogKey('left-groups', firstVersion('the list of left groups', list(LEFT_GROUP)));
+export const STARTS: CatalogKey<StartRecord> = new CatalogKey(
+  'starts',
+  firstVersion('the list of starts', struct<StartRecord>({ own: list(varint), others: pairsToEnd(varint, varint) })),
+);
 
 /** Typed access to a node's catalog. Every save is one transaction. While one is in flight, later saves are merged. */
 export class HostCatalog {
@@ -167,6 +173,10 @@ export class HostCatalog {
 
   saveLeftGroups(groups: readonly LeftGroup[]): Promise<void> {
     return this.save([LEFT_GROUPS.set(groups)]);
+  }
+
+  saveStarts(starts: StartRecord): Promise<void> {
+    return this.save([STARTS.set(starts)]);
   }
 
   /** Waits for the saves in flight, and ignores their errors. */
@@ -203,6 +213,7 @@ export function readHostRecord(values: CatalogValues): HostRecord {
     standalone: STANDALONE.read(values),
     roster: GROUP_ROSTER.read(values),
     leftGroups: LEFT_GROUPS.read(values),
+    starts: STARTS.read(values),
   };
 }
 

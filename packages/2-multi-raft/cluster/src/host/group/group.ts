@@ -16,6 +16,7 @@ import type { StateMachine } from '../state-machine.js';
 import { AppliedWatermark } from './applied-watermark.js';
 import { CommitNotices } from './commit-notices.js';
 import { CommittedDelivery } from './committed-delivery.js';
+import type { CopiedReplica } from './copied-replica.js';
 import { Elections } from './elections.js';
 import { groupCore, type GroupOptions } from './group-core.js';
 import type { GroupLog } from './group-log.js';
@@ -67,6 +68,8 @@ export class Group {
   dirty = false;
   /** See `MemberServices.noteUnfitLeaders`. */
   unfit: UnfitLeaders | undefined;
+  /** Set while the replica may have forgotten promises; see `CopiedFolder`. */
+  copied: CopiedReplica | undefined;
   readonly host: GroupOwner;
   readonly #timing: GroupTiming;
   readonly #tickMs: number;
@@ -199,7 +202,7 @@ export class Group {
     if (this.#state !== 'running') return;
     try {
       this.#tick++;
-      this.quiescence.tick();
+      if (this.copied?.hearsLeader !== true) this.quiescence.tick();
       if (this.requests.needsTicks) this.requests.ticked(this.#timing.electionTicks, this.#tickMs);
       if (this.raw.hasReady() || this.quiescence.hasOutgoing || this.raw.quiesced !== this.#wasQuiescent) this.wake();
     } catch (error) {
@@ -211,7 +214,7 @@ export class Group {
   step(received: Message): StepResult {
     if (this.#state !== 'running') return 'ok';
     try {
-      if (this.elections.withholdsVote(received)) return 'ok';
+      if (this.copied?.withholds(received) === true || this.elections.withholdsVote(received)) return 'ok';
       const message = isQuiesceMessage(received) ? this.quiescence.receive(received) : received;
       if (message === undefined) return 'ok';
       const wasQuiescent = this.raw.quiesced;
@@ -219,17 +222,20 @@ export class Group {
       if (this.raw.role === Role.Leader) this.notices.heard(message);
       if (wasQuiescent) this.quiescence.wokenBy(message.from);
       if (message.term < this.raw.term && this.#mustSendTerm(message)) this.quiescence.sendTerm(message.from);
-      if (message.type === MessageType.TimeoutNow) {
-        this.elections.keepTimeoutNow(message);
-      } else if (message.type === MessageType.Heartbeat) {
-        const lost = this.#lostLog.checkHeartbeat(message, result);
-        if (lost !== undefined) this.fail(lost);
-      }
+      if (message.type === MessageType.TimeoutNow) this.elections.keepTimeoutNow(message);
+      else if (message.type === MessageType.Heartbeat) this.#heardHeartbeat(message, result);
       return result;
     } catch (error) {
       this.fail(error);
       return 'ok';
     }
+  }
+
+  #heardHeartbeat(message: Message, result: StepResult): void {
+    if (this.copied === undefined) {
+      const lost = this.#lostLog.checkHeartbeat(message, result);
+      if (lost !== undefined) this.fail(lost);
+    } else if (this.copied.isRestoredBy(message, result)) this.copied = undefined;
   }
 
   /**
@@ -336,6 +342,7 @@ export class Group {
     this.#term = term;
     this.#role = role;
     this.#leader = leader;
+    if (role === Role.Leader) this.copied = undefined;
     this.notices.reset();
     this.requests.roleChanged(`group ${this.id} changed its leader or term`);
     this.host.observer.leaderChanged({ group: this.id, leader, term, role });

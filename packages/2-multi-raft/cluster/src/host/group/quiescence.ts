@@ -16,6 +16,8 @@ interface QuiescingGroup {
   readonly raw: RawNode;
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
+  /** A copied replica needs plain heartbeats. */
+  readonly copied: unknown;
 }
 
 interface QuiescenceOptions {
@@ -195,6 +197,7 @@ export class Quiescence {
     const { raw } = this.#group;
     return (
       this.#hosts?.isAlive(request.from) === true &&
+      this.#group.copied === undefined &&
       raw.role === Role.Follower &&
       raw.leader === request.from &&
       raw.term === request.term &&

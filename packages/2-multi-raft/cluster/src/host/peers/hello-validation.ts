@@ -44,6 +44,8 @@ export interface LocalIdentity {
   readonly clusterLevel: number;
   /** See `Hello.folders`. */
   readonly folders?: ReadonlyMap<number, string> | undefined;
+  /** See `Hello.starts`. */
+  readonly starts?: ReadonlyMap<number, number> | undefined;
 }
 
 /** A node, and the SPIFFE ids on record for it, if any. */
@@ -230,7 +232,8 @@ function wrongClusterMessage(theirs: string, ours: string, address: string): str
 function recoveredWithout(node: string, former: string, present: string): string {
   return (
     `${node} belongs to cluster ${former}, which was recovered without it and is now ${present}. ` +
-    'Stop it, remove its data folder, and start it again to join as a new node'
+    'If that was a mistake, stop the recovered server, and start the former members again. Otherwise move the ' +
+    'data folder of that node aside, and start it again to join as a new node'
   );
 }
 
@@ -271,8 +274,8 @@ export function startedElsewhere(node: number, where: string | undefined): Floti
   const suffix = where === undefined ? '' : `, reached at ${where}`;
   return unknownIncarnation(
     node,
-    `node ${node} runs twice: another process was started later with a copy of this data folder${suffix}. Two processes must not vote as one ` +
-      'node. Stop one of them, remove its data folder, and start the other again',
+    `node ${node} runs twice, or from an old copy of its data folder: another process was started later as this node${suffix}. ` +
+      'Two processes must not vote as one node. Keep the original folder, and start only that. If it is lost, start this server with an empty folder',
   );
 }
 

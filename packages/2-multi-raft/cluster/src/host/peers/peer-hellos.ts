@@ -171,7 +171,7 @@ export class PeerHellos {
   }
 
   #ownHello(): Hello {
-    const { clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, levelMax, folders } =
+    const { clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, levelMax, folders, starts } =
       this.#options.identity();
     return {
       role: 'peer',
@@ -183,7 +183,8 @@ export class PeerHellos {
       hostEpoch,
       addresses,
       capabilities: levelCapabilities(levelMax),
-      ...(folders === undefined ? {} : { folders }),
+      ...(folders && { folders }),
+      ...(starts && { starts }),
     };
   }
 

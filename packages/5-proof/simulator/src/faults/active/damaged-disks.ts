@@ -22,8 +22,8 @@ interface Damage {
  * Tracks damaged disks. Raft only survives the loss of a minority, so at most one disk is damaged or lost at a time,
  * and only in ways that storage can detect.
  *
- * A computer is healthy again once a restarted process serves without finding damage, or once it has been replaced in
- * all groups. A damaged snapshot counts for as long as it exists, because it is only read when sent or restored.
+ * A computer is healthy again once a restarted process serves without finding damage and an old copy has caught up,
+ * or once it has been replaced in all groups. A damaged snapshot counts for as long as it exists, because it is only read when sent or restored.
  */
 export class DamagedDisks {
   readonly #cluster: SimulatedCluster;
@@ -68,7 +68,7 @@ export class DamagedDisks {
 
   #isHealthy(name: string, { life, unread }: Damage): boolean {
     const node = this.#cluster.node(name);
-    if (this.#cluster.operator.lost.has(name) || node.life < life) return false;
+    if (this.#cluster.operator.lost.has(name) || node.life < life || node.disk.isCopy) return false;
     const { files } = node.disk;
     const isThere = ({ path, position, bytes }: DamagedBytes): boolean =>
       files.peek(path, position, position + bytes.length)?.join() === bytes.join();

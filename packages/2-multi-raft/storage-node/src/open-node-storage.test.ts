@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -23,6 +24,7 @@ test('a process killed in the middle of an append loses nothing acknowledged and
   const script = join(root, 'child.mjs');
   bundle(script);
   const child = spawn(process.execPath, [script, folder], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
   let output = '';
   for await (const chunk of child.stdout) {
     output += String(chunk);
@@ -34,6 +36,8 @@ test('a process killed in the middle of an append loses nothing acknowledged and
     });
     child.kill('SIGKILL');
   }
+  // A process that dies closes its output before it frees its lock.
+  await exited;
   const acknowledged = Number(output.slice(0, output.lastIndexOf('\n')).split('\n').at(-1));
   expect(acknowledged).toBeGreaterThan(90);
   const storage = await openNodeStorage({ folder, runtime, segmentBytes: 65_536 });

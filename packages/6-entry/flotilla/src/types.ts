@@ -211,6 +211,7 @@ export type { HostMemory, Runtime, Timer } from '@flotilla/runtime';
 export type {
   Catalog,
   CatalogRecord,
+  CopyMark,
   DiskUsage,
   Durability,
   FileHandle,

@@ -85,7 +85,7 @@ export type ObservationKind = Observation['kind'];
 /** The observation of one kind. */
 export type ObservationOf<K extends ObservationKind> = Observation & { readonly kind: K };
 
-/** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. `put-back`: it is an old copy. */
+/** How a process ended. `power`: unsynced data may be lost. The disk is now empty, or an old copy was `put-back`. */
 export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped' | 'put-back';
 
 /** The status that a node reports at one moment. */

@@ -1,6 +1,6 @@
 import type { Hello } from '@flotilla/wire';
 
-/** What a folder remembers of starts. Each is named by its time (ms), which rises from one start of a node to the next. */
+/** What a folder remembers of starts. Each is named by its time (ms), which rises from start to start. */
 export interface StartRecord {
   /** The latest starts of this node, ascending. */
   readonly own: readonly number[];

@@ -13,13 +13,13 @@ type LogEnd = Pick<Message, 'logTerm' | 'index'>;
 /** What another voter has shown of itself. */
 type Report = LogEnd & Pick<Message, 'term'>;
 
-/** A leader that lasts this many election timeouts without this replica has a quorum of others (thesis, section 6.2). */
+/** A leader that lasts this many election timeouts unanswered has a quorum of others (thesis, section 6.2). */
 const PROOF_ELECTIONS = 2;
 
 /**
- * The rules for a replica whose folder may be an old copy. It may have forgotten votes and acknowledged entries (thesis,
- * section 3.8), so no quorum may count on it. As in the recovery of Viewstamped Replication (Liskov and Cowling, 2012,
- * section 4.3), it first learns from the others what it may have promised. There are two ways:
+ * The rules for a replica whose folder may be an old copy. It may have forgotten votes and acknowledged entries
+ * (thesis, section 3.8), so no quorum may count on it. As in the recovery of Viewstamped Replication (Liskov and
+ * Cowling, 2012, section 4.3), it first learns from the others what it may have promised. There are two ways:
  *
  * - A leader that needs no help from this replica brings it up to date.
  * - All other voters show their terms and logs, as they do in each campaign. This replica then helps to elect only a

@@ -22,8 +22,9 @@ interface Damage {
  * Tracks damaged disks. Raft only survives the loss of a minority, so at most one disk is damaged or lost at a time,
  * and only in ways that storage can detect.
  *
- * A computer is healthy again once a restarted process serves without finding damage and an old copy has caught up,
- * or once it has been replaced in all groups. A damaged snapshot counts for as long as it exists, because it is only read when sent or restored.
+ * A computer is healthy again once a restarted process serves without finding damage and an old copy has caught up, or
+ * once it has been replaced in all groups. A damaged snapshot counts for as long as it exists, because it is only read
+ * when sent or restored.
  */
 export class DamagedDisks {
   readonly #cluster: SimulatedCluster;

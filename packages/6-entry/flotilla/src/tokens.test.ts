@@ -9,7 +9,11 @@ test('a signed token has its grants in a LocalCluster, until its key is removed'
   const { privateKey, publicKey } = await createTokenKey();
   const { tokens } = cluster.client.admin;
   await tokens.addKey(publicKey);
-  const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: 'ada/', allow: ['write'] }] });
+  const token = await signToken(privateKey, {
+    runtime,
+    subject: 'ada',
+    grants: [{ prefix: 'ada/', allow: ['write'] }],
+  });
   await using ada = await cluster.connect({ token });
   await ada.put('ada/name', 'Ada');
   await expect(ada.get('ada/name')).rejects.toThrow('PermissionDenied');

@@ -210,7 +210,7 @@ test('a followed query that reads its caller runs for each caller, and a token n
   await cluster.client.admin.tokens.addKey(publicKey);
   const grants = [{ machine: 'team', all: true, queries: ['texts', 'own'] }] as const;
   const connect = async (subject: string) =>
-    cluster.connect({ token: await signToken(privateKey, { subject, grants }) });
+    cluster.connect({ token: await signToken(privateKey, { runtime, subject, grants }) });
   await using ada = await connect('ada');
   await using adaAgain = await connect('ada');
   await using bob = await connect('bob');

@@ -55,7 +55,7 @@ await cluster.client.admin.tokens.addKey(publicKey);
 const GRANT: MachineGrant = { machine: 'hall', prefix: 'public/', commands: ['hold'], queries: ['mine', 'kinds'] };
 
 function tokenOf(subject: string, grant: Partial<MachineGrant> = {}, limits: Partial<SubjectLimits> = {}) {
-  return signToken(privateKey, { subject, grants: [{ ...GRANT, ...grant }], limits });
+  return signToken(privateKey, { runtime, subject, grants: [{ ...GRANT, ...grant }], limits });
 }
 
 function resultsOf(calls: Promise<unknown>[]) {
@@ -90,7 +90,7 @@ test('a visitor calls what its token names, under its own name, and nothing else
 
 test('in one request, a command that is granted only elsewhere fails alone', async () => {
   const grants = [GRANT, { machine: 'hall', key: 'own', commands: ['clear'] }];
-  await using ada = await cluster.connect({ token: await signToken(privateKey, { subject: 'ada', grants }) });
+  await using ada = await cluster.connect({ token: await signToken(privateKey, { runtime, subject: 'ada', grants }) });
   const halls = ada.machine<typeof hall>('hall');
   const one = halls.of('public/2');
   await Promise.all([halls.of('own').clear(), one.hold('a')]);
@@ -212,7 +212,7 @@ test('a token searches only the entries that it names, and learns only what it m
     await client.machine<typeof hall>('hall').of(`public/${guest}`).hold('c1');
   }
   const grants = [{ machine: 'hall', index: 'byGuest', equals: 'zoe', queries: ['mine'] }];
-  const token = await signToken(privateKey, { subject: 'zoe', grants });
+  const token = await signToken(privateKey, { runtime, subject: 'zoe', grants });
   await using zoe = await cluster.connect({ token });
   const halls = zoe.machine<typeof hall>('hall');
   const instances = [{ key: 'public/zoe', result: ['C1'] }];
@@ -232,7 +232,7 @@ test('a token searches only the entries that it names, and learns only what it m
   ]);
   expect(new Set(refused)).toEqual(new Set(['PermissionDenied']));
   await expect(
-    signToken(privateKey, { subject: 'zoe', grants: [{ ...grants[0]!, equals: undefined }] }),
+    signToken(privateKey, { runtime, subject: 'zoe', grants: [{ ...grants[0]!, equals: undefined }] }),
   ).rejects.toMatchObject({ code: 'InvalidArgument' });
 
   const headers = { authorization: `Bearer ${token}` };

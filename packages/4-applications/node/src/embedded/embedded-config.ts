@@ -45,6 +45,7 @@ const RULES: Rules = {
 const WITHOUT_TLS = 'run without certificates, where every local caller has all rights';
 const GUARDED: GuardedOptions = {
   tls: WITHOUT_TLS,
+  dataMount: 'start with an empty folder if its disk is missing',
   spiffeMembers: 'judge certificates by their names, and not by SPIFFE ids',
 };
 /** Beside `tls`, these open nothing. */

@@ -130,6 +130,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   /** Adds a computer with an empty disk and no process. Its name must be new, and defaults to the next `n<k>`. */
   addComputer(name: string = this.#freeName()): SimulatedNode {
     if (this.computers.has(name)) throw new Error(`there is a computer ${name} already`);
+    if (this.computers.size > 0) this.wrongWallClocks.computerAdded();
     return this.#add(name, name, {});
   }
 

@@ -77,7 +77,7 @@ function removeCommand(): Command {
         const member = await memberOf(client, node);
         const { id } = member;
         const work = client.admin.members.remove(id, { signal: interruption(), ...givenTimeout(command) });
-        await withRemovalProgress(client, `removing node ${id}`, id, work);
+        await withRemovalProgress(client, `removing node ${id}`, member, work);
         printResult(options, { removed: id }, [
           `node ${id} is out of the cluster; its process may be stopped`,
           ...(await leftAccessLines(client, member)),
@@ -95,7 +95,7 @@ function replaceCommand(): Command {
         const [before, after] = [await memberOf(client, oldNode), await memberOf(client, newNode)];
         const how = { signal: interruption(), ...givenTimeout(command) };
         const work = client.admin.members.replace(before.id, after.id, how);
-        await withRemovalProgress(client, `replacing node ${before.id} by ${after.id}`, before.id, work);
+        await withRemovalProgress(client, `replacing node ${before.id} by ${after.id}`, before, work);
         printResult(options, { removed: before.id, by: after.id }, [
           `node ${after.id} has taken the place of node ${before.id}`,
           ...(await leftAccessLines(client, before)),

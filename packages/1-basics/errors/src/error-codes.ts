@@ -66,7 +66,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   WrongCluster: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
   UnknownIncarnation: { outcome: 'definite', details: { node: 'number', state: 'string?' } },
   NodeIdCollision: { outcome: 'definite', details: { node: 'number' } },
-  Unauthorized: { outcome: 'definite', details: { reason: 'string', awaits: 'string?' } },
+  Unauthorized: { outcome: 'definite', details: { reason: 'string', awaits: 'string?', revoked: 'string?' } },
   StaleEpoch: { outcome: 'definite', details: { current: 'number', received: 'number' } },
   JoinNoSeeds: { outcome: 'definite', details: {} },
   JoinExhausted: { outcome: 'definite', details: { attempts: 'number' } },

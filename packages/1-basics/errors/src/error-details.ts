@@ -213,9 +213,10 @@ export interface ErrorDetails {
    *
    * What to do: For a token, sign a new one, and check `flotilla token key list` and the signer's clock. For
    * certificates, check `flotilla cert show`, `flotilla members list --json`, and the log of the side that refused. If
-   * you changed a node's key on purpose, pin the new one with `flotilla members pin`.
+   * you changed a node's key on purpose, pin the new one with `flotilla members pin`. `revoked` is the pin or
+   * the SPIFFE id of a certificate that was revoked, or is bound to a removed node.
    */
-  Unauthorized: { readonly reason: string; readonly awaits?: string };
+  Unauthorized: { readonly reason: string; readonly awaits?: string; readonly revoked?: string };
   /**
    * Its epoch `received` is below `current`: another leader has been elected since.
    *

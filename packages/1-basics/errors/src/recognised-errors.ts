@@ -17,6 +17,11 @@ export function awaitsToken(error: unknown): error is FlotillaError<'Unauthorize
   return isFlotillaError(error, 'Unauthorized') && error.details.awaits === 'token';
 }
 
+/** @param revoked The pin of the certificate's key, or its SPIFFE id */
+export function certificateRevoked(revoked: string, reason: string): FlotillaError<'Unauthorized'> {
+  return new FlotillaError('Unauthorized', { message: reason, details: { reason, revoked } });
+}
+
 /** A server does not have the admin operation that a client has named. */
 export function unknownOperation(name: unknown): FlotillaError<'MalformedFrame'> {
   return malformedFrame(`${UNKNOWN_OPERATION} ${JSON.stringify(name)?.slice(0, 64)}`);

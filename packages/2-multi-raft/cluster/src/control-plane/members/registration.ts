@@ -56,10 +56,11 @@ export function registerNode(
   }
 
   function missingEntry(): MetadataEntry | undefined {
+    // It comes first, so that the mark is there by the time that the node is active.
+    const mark = rejoinEntry(metadata.state, peers.nodeId, rejoinsAfterRemoval);
+    if (mark !== undefined) return mark;
     const change = missingChange();
-    if (change !== undefined) return { kind: 'topology', change };
-    const { state } = metadata;
-    return recordOfId(state, peers.nodeId, spiffeId) ?? rejoinEntry(state, peers.nodeId, rejoinsAfterRemoval);
+    return change === undefined ? recordOfId(metadata.state, peers.nodeId, spiffeId) : { kind: 'topology', change };
   }
 
   async function propose(entry: MetadataEntry): Promise<void> {

@@ -49,7 +49,6 @@ const keep: Step = (state) => ({ ...seen(state), kind: 'placement', kept: 2 });
 const leave: Step = () => ({ kind: 'topology', change: { kind: 'decommission', node: 2 } });
 const rejoins: Step = (state) => rejoinEntry(state, 2, true);
 const staysAway: Step = (state) => rejoinEntry(state, 2, false);
-const rejoinsAnyway: Step = () => ({ kind: 'rejoins', node: 2, rejoins: true });
 
 test.each<[string, Step[], string[]]>([
   ['a removal revokes the keys that no member shares', [remove, leave], [OWN]],
@@ -57,9 +56,9 @@ test.each<[string, Step[], string[]]>([
   ['a departure that no operator has asked for revokes nothing', [depart, leave], []],
   ['a removal that was called off revokes nothing later', [remove, keep, depart, leave], []],
   ['a node that rejoins keeps its keys', [rejoins, remove, leave], []],
+  ['also if it says so only during its removal', [remove, rejoins, leave], []],
   ['also in a repair', [rejoins, repair], []],
   ['but not once it has dropped that setting', [rejoins, staysAway, remove, leave], [OWN]],
-  ['nor if it asks only during its removal', [remove, rejoinsAnyway, leave], [OWN]],
 ])('%s', (_, steps, revoked) => {
   const { access, keyMarks } = after(clusterWith([SHARED]), ...steps);
   expect([[...access.certificates], keyMarks.size]).toEqual([revoked, 0]);

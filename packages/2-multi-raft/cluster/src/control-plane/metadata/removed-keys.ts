@@ -14,9 +14,10 @@ export function revokingEntry(state: MetadataState, step: RemovalStep): Metadata
 
 /** The entry that tells group 0 whether a node will need its key after a removal, if one is due. */
 export function rejoinEntry(state: MetadataState, node: number, rejoins: boolean): MetadataEntry | undefined {
-  const hasKeys = (state.topology.nodes.get(node)?.spkiPins.length ?? 0) > 0;
+  const self = state.topology.nodes.get(node);
+  const hasKeys = self !== undefined && self.state !== 'decommissioned' && self.spkiPins.length > 0;
   const mark = state.keyMarks.get(node);
-  if (!hasKeys || state.level < REVOCATION_LEVEL || mark === 'revoke') return undefined;
+  if (!hasKeys || state.level < REVOCATION_LEVEL) return undefined;
   return rejoins === (mark === 'keep') ? undefined : { kind: 'rejoins', node, rejoins };
 }
 
@@ -27,13 +28,16 @@ export function withRevokingMarks(state: MetadataState, step: RemovalStep): Meta
   return { ...state, keyMarks: new Map([...state.keyMarks, ...added]) };
 }
 
-/** A node cannot save its keys once its removal has begun. @throws {FlotillaError} InvalidArgument for a stranger */
+/**
+ * It also counts during a removal, which may begin just after the node has started.
+ *
+ * @throws {FlotillaError} InvalidArgument for an unknown or removed node
+ */
 export function withRejoinMark(state: MetadataState, node: number, rejoins: boolean): MetadataState {
   memberOf(state.topology, node);
-  if (state.keyMarks.get(node) === 'revoke') return state;
   const keyMarks = new Map(state.keyMarks);
   if (rejoins) keyMarks.set(node, 'keep');
-  else keyMarks.delete(node);
+  else if (keyMarks.get(node) === 'keep') keyMarks.delete(node);
   return { ...state, keyMarks };
 }
 

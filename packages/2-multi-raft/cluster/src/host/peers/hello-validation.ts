@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes/internal';
 import {
+  certificateRevoked,
   type FlotillaError,
   incompatibleVersion,
   notReady,
@@ -113,15 +114,17 @@ export function withdrawalOf(
   isRevoked: (pin: string) => boolean,
   isRemoved: (node: number) => boolean,
 ): FlotillaError | undefined {
-  if (spiffeId !== undefined && isRevoked(spiffeId)) return unauthorized(`the id ${spiffeId} was revoked`);
+  if (spiffeId !== undefined && isRevoked(spiffeId))
+    return certificateRevoked(spiffeId, `the id ${spiffeId} was revoked`);
   const pin = toHex(spkiSha256);
   if (isRevoked(pin)) {
     const cause = 'by an operator or with the removal of its member';
-    return unauthorized(`the certificate with the key ${pin} was revoked, ${cause}. Issue a new one`);
+    return certificateRevoked(pin, `the certificate with the key ${pin} was revoked, ${cause}. Issue a new one`);
   }
   const claims = certificateClaims(names);
   if (claims.kind !== 'node' || claims.nodeIds.length === 0 || !claims.nodeIds.every(isRemoved)) return undefined;
-  return unauthorized(
+  return certificateRevoked(
+    pin,
     `the certificate is bound to node ${claims.nodeIds.join(', ')}, which was taken out of the cluster. Issue a new one`,
   );
 }

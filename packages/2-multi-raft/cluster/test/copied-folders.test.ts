@@ -60,6 +60,8 @@ test('an old copy catches up from a leader that remembers what it had acknowledg
   await write('paid');
   await allHave('paid');
   await putBack(follower, copy);
+  await world.until(() => follower.node.readiness().every(({ ok }) => ok));
+  expect(follower.machines.get(1)?.texts).toEqual(['paid']);
   await world.until(() => !follower.isCopy);
   await allHave('paid');
   expect(follower.eventsNamed('group.stopped')).toEqual([]);

@@ -45,9 +45,9 @@ async function isCopied(path: string): Promise<boolean> {
   const bornMs = await birthTimeMs(path);
   if (recordedMs === 0 || Math.abs(bornMs - recordedMs) <= ROUNDING_MS) return false;
   if (recordedMs === Number(OF_A_COPY)) return true;
-  // Where the system lacks birth times, it gives 0, or the time of the last change.
+  // Where the system lacks birth times, it gives 0, or the time of the last change. Only an owner can test that.
   const { atime, mtime } = await stat(path);
-  await utimes(path, atime, mtime);
+  await utimes(path, atime, mtime).catch(() => undefined);
   return bornMs !== 0 && (await birthTimeMs(path)) === bornMs;
 }
 

@@ -73,6 +73,15 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
 function replicasCheck(member: ClusterMember | undefined, groups: readonly GroupStatus[]): ReadinessCheck {
   if (member === undefined) return { name: 'replicas', ok: false, detail: 'not open yet' };
   const { catchUp, thirdPlaces } = member.control;
+  const copied = groups.filter(
+    ({ group, members }) => members.includes(member.peers.nodeId) && member.data.groups.set.get(group)?.copied,
+  );
+  if (copied.length > 0)
+    return {
+      name: 'replicas',
+      ok: false,
+      detail: `its folder is a copy, so it does not vote in: ${groupList(copied)}`,
+    };
   if (catchUp.isDone) return { name: 'replicas', ok: true, detail: 'caught up after the start' };
   const pending = groups.filter(({ group }) => catchUp.isPending(group));
   const listed = pending.slice(0, LISTED_MAX).map(({ group, appliedIndex }) => {

@@ -9,6 +9,7 @@ import { abortError } from '@flotilla/transport/internal/multiplex';
 import type { Runtime } from '@flotilla/runtime';
 import { WebSocket } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
+import { DIALLED_HEADER } from './direct-request.js';
 import { greetedInMs, offeredProtocols } from './early-hello.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress } from './options.js';
 import { resolveHost } from './resolve.js';
@@ -46,6 +47,7 @@ export async function connect(
     const webSocket = new WebSocket(address.url, offeredProtocols(handshake, checked.limits), {
       ...wsOptions,
       ...secureOptions,
+      ...(!address.secure && { headers: { [DIALLED_HEADER]: new URL(address.url).host } }),
       lookup: lookupOf(resolved),
       // Random masks protect proxies (RFC 6455, 10.3). No proxy reads what servers send each other over mutual TLS or
       // loopback, and a mask of zero saves both sides a pass over every byte.

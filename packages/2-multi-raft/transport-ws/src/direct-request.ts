@@ -9,10 +9,17 @@ import { hasNetPermission, resolveHost } from './resolve.js';
 /** Headers that proxies add to a request. */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
 
+/** Repeats `Host`, which a proxy such as nginx replaces by the listener's address. */
+export const DIALLED_HEADER = 'flotilla-dialled';
+
 /** The parts of a request that show which way it came. */
 export type Arrival = Pick<IncomingMessage, 'headers'> & {
   readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
 };
+
+function dialledUrl(headers: Arrival['headers']): string {
+  return `ws://${String(headers[DIALLED_HEADER] ?? headers.host ?? '')}`;
+}
 
 export function hasProxyHeader({ headers }: Pick<Arrival, 'headers'>): boolean {
   return Object.keys(headers).some((name) => PROXY_HEADER.test(name));
@@ -24,7 +31,7 @@ export function hasProxyHeader({ headers }: Pick<Arrival, 'headers'>): boolean {
  * @param ownName The host of the listener's address
  */
 export function namesOwnAddress({ headers, socket }: Arrival, ownName?: string): boolean {
-  const url = URL.parse(`ws://${headers.host ?? ''}`);
+  const url = URL.parse(dialledUrl(headers));
   if (url === null || Number(url.port || 80) !== socket.localPort) return false;
   const { hostname } = url;
   if (hostname === ownName || /(^|\.)localhost\.?$/.test(hostname)) return true;
@@ -43,7 +50,7 @@ export async function namesLocalAlias(
   options: CheckedOptions,
 ): Promise<boolean> {
   try {
-    const named = new URL(`ws://${headers.host ?? ''}`).host;
+    const named = new URL(dialledUrl(headers)).host;
     const alias = aliases.find(({ url }) => new URL(url).host === named);
     const address = alias ?? webSocketAddress(`ws://${named}`);
     const { kind, host } = address.parsed;

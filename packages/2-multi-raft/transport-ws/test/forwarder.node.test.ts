@@ -8,13 +8,17 @@ const LISTEN = 'ws://127.0.0.1:0';
 const onLoopback: NonNullable<WebSocketTransportOptions['resolve']> = async () => [{ address: '127.0.0.1', family: 4 }];
 const elsewhere: NonNullable<WebSocketTransportOptions['resolve']> = async () => [{ address: '192.0.2.1', family: 4 }];
 
-/** Passes bytes on unchanged, to the port that `target` gives. Resolves to its own port. */
-async function startForwarder(target: () => number): Promise<number> {
+/** Passes bytes on to the port that `target` gives. Resolves to its own port. */
+async function startForwarder(target: () => number, rewritesHost = false): Promise<number> {
   const sockets: Socket[] = [];
   const forwarder = createServer((near) => {
     const far = connect(target(), '127.0.0.1');
     for (const socket of [near, far]) sockets.push(socket.on('error', () => undefined));
-    near.pipe(far).pipe(near);
+    near.once('data', (request) => {
+      const text = request.toString('latin1');
+      far.write(rewritesHost ? text.replace(/^Host: .*$/im, `Host: 127.0.0.1:${target()}`) : text, 'latin1');
+      near.pipe(far).pipe(near);
+    });
   }).listen(0, '127.0.0.1');
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
@@ -42,7 +46,8 @@ test('a plain listener refuses another port, and a name of another computer with
   await using server = observed({ resolve: (host) => (host === 'db.test' ? onLoopback : elsewhere)(host) });
   const port = Number(new URL((await listen(server.transport, LISTEN)).address).port);
   await using client = observed({ resolve: onLoopback });
-  for (const address of [`ws://127.0.0.1:${await startForwarder(() => port)}`, `ws://db.example:${port}`])
+  const forwarders = [await startForwarder(() => port), await startForwarder(() => port, true)];
+  for (const address of [...forwarders.map((own) => `ws://127.0.0.1:${own}`), `ws://db.example:${port}`])
     expect(await codeOf(dial(client.transport, address))).toBe('Unauthorized');
   for (const host of ['127.0.0.1', 'localhost', 'app.localhost', 'db.test'])
     await dial(client.transport, `ws://${host}:${port}`);

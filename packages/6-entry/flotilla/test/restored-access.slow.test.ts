@@ -13,7 +13,9 @@ async function scene() {
   const [listen = '', listenPages = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
   const from = join(path, 'backups');
   const points: string[] = [];
-  const note = ({ event, time }: LogRecord): void => void (event === 'backup.stored' && points.push(time as string));
+  const note = ({ event, time }: LogRecord): void => {
+    if (event === 'backup.stored') points.push(time as string);
+  };
   const logger = { debug: note, info: note, warn: note, error: note };
   const start = async (name: string, more: object = {}) => {
     const server = stack.use(

@@ -34,12 +34,14 @@ export const EMPTY_ACCESS: AccessState = {
   certificates: new Set(),
 };
 
-export function isEmptyAccess({ keys, subjects, dropped, revokedUpToMs, certificates }: AccessState): boolean {
+export function isEmptyAccess(access: AccessState): boolean {
+  const { keys, subjects, dropped, revokedUpToMs, certificates } = access;
   return keys.size + subjects.size + revokedUpToMs + certificates.size === 0 && dropped === undefined;
 }
 
 /** Revokes the tokens of all subjects that were issued up to a time. */
-export function withTokensRevoked({ dropped, ...access }: AccessState, upToMs: number): AccessState {
+export function withTokensRevoked(state: AccessState, upToMs: number): AccessState {
+  const { dropped, ...access } = state;
   const revokedUpToMs = Math.max(access.revokedUpToMs, Math.floor(upToMs));
   return { ...access, revokedUpToMs, ...(dropped !== undefined && dropped.upToMs > revokedUpToMs && { dropped }) };
 }

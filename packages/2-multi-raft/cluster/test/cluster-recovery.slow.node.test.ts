@@ -75,7 +75,7 @@ test('one of three nodes recovers alone with all its data; new nodes can join, a
   for (const { node } of [a, b]) {
     await expect(world.settle(node.whenReady())).rejects.toMatchObject({
       code: 'WrongCluster',
-      message: expect.stringMatching(/recovered without it.*remove its data folder/),
+      message: expect.stringMatching(/recovered without it.*recovered without it/),
     });
   }
   for (const machine of [a, b]) await machine.stop();

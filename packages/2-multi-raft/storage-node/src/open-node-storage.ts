@@ -56,10 +56,11 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
     dataSync: options.dataSync,
   });
   const { runtime = systemRuntime, segmentBytes } = options;
-  await using opened = new AsyncDisposableStack();
-  const storage = opened.use(await openStorage({ files, runtime, segmentBytes }));
-  const copyMark = await openCopyMark(folder);
-  opened.move();
+  const storage = await openStorage({ files, runtime, segmentBytes });
+  const copyMark = await openCopyMark(folder).catch(async (error: unknown) => {
+    await storage.close();
+    throw error;
+  });
   const catalog = Object.assign(storage.catalog, { copyMark });
   const close = (): Promise<void> => copyMark.close().then(() => storage.close());
   // A node can run without this file, so ignore it if it exists or cannot be written.

@@ -32,8 +32,6 @@ export async function checkMajorityIsGone(
     control: ignore,
     client: ignore,
   });
-  await using stack = new AsyncDisposableStack();
-  stack.defer(() => links.close());
   const answersAt = async (id: number, address: string): Promise<boolean> => {
     const deadline = { ms: ANSWER_TIMEOUT_MS, expired: () => timedOut('dial', ANSWER_TIMEOUT_MS) };
     try {
@@ -50,7 +48,8 @@ export async function checkMajorityIsGone(
     const dials = member.addresses.filter((each) => links.canDial(each)).map((each) => answersAt(member.id, each));
     return (await Promise.all(dials)).includes(true) ? [member] : [];
   };
-  const running = (await Promise.all(others.filter(({ id }) => voters.includes(id)).map(ask))).flat();
+  const asking = Promise.all(others.filter(({ id }) => voters.includes(id)).map(ask));
+  const running = (await asking.finally(() => links.close())).flat();
   const count = running.length + (voters.includes(node.id) ? 1 : 0);
   if (running.length === 0 || 2 * count <= voters.length) return;
   const names = running.map(({ id, addresses }) => `node ${id} at ${addresses[0]}`).join(', ');

@@ -1,5 +1,6 @@
 import { checkMajorityIsGone, type ClusterRecoveryReport } from '@flotilla/cluster/internal';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isObject } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 
 const FLAG = '--others-are-gone';
@@ -20,10 +21,19 @@ export async function refuseIfClusterLives(report: ClusterRecoveryReport): Promi
   const tls = { ca, ...(await createLeaf(await openAuthority(ca, key), request, nowMs)) };
   await using stack = new AsyncDisposableStack();
   const transports = transportsOf({ tls, allowPlain: true }).map((transport) => stack.use(transport));
-  await checkMajorityIsGone(report, systemRuntime, transports).catch((error: unknown) => {
-    if (!isFlotillaError(error, 'UnsafeMembershipChange')) throw error;
-    const reason = error.message.slice(`${error.code}: `.length);
-    const message = `${reason}. If those servers have lost their data, stop them. If they are strangers, add ${FLAG}`;
-    throw new FlotillaError(error.code, { message, details: error.details });
+  await checkMajorityIsGone(report, systemRuntime, transports, lacksQuic).catch((error: unknown) => {
+    if (isFlotillaError(error, 'InvalidConfig'))
+      throw withAdvice(error, `If you know that the other members are stopped for good, add ${FLAG}`);
+    if (isFlotillaError(error, 'UnsafeMembershipChange'))
+      throw withAdvice(error, `If those servers have lost their data, stop them. If they are strangers, add ${FLAG}`);
+    throw error;
   });
+}
+
+function lacksQuic({ cause }: FlotillaError): boolean {
+  return isObject(cause) && (cause['code'] === 'NativeLibraryMissing' || cause['code'] === 'Unsupported');
+}
+
+function withAdvice<Code extends ErrorCode>({ code, message, details }: FlotillaError<Code>, advice: string): Error {
+  return new FlotillaError(code, { message: `${message.slice(`${code}: `.length)}. ${advice}`, details });
 }

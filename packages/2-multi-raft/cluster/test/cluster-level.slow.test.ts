@@ -124,11 +124,12 @@ describe('the cluster level', () => {
   });
 });
 
-test('is reached by a new cluster even if one seed never starts', async () => {
+test('is reached by a new cluster even if one seed never joins', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 } });
   const nodes = [world.node('a'), world.node('b')];
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);
-  for (const node of nodes) await node.start({ seeds });
+  Object.assign(world.config, { seeds });
+  await world.startWithout(world.node('c'), ...nodes);
   await world.virtual.advance(60_000);
   expect(nodes.map(({ node }) => [node.epoch, node.mayUse(12)])).toEqual([
     [1, true],

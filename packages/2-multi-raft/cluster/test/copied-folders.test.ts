@@ -1,6 +1,7 @@
 // A member on an old copy of its folder. standalone-mistakes.test.ts has the case of RaftNode and MultiRaft.
 import { utf8Encode } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
+import { whenVoting } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 async function three(config = {}, seed = 1) {
@@ -65,6 +66,46 @@ test('an old copy catches up from a leader that remembers what it had acknowledg
   await world.until(() => !follower.isCopy);
   await allHave('paid');
   expect(follower.eventsNamed('group.stopped')).toEqual([]);
+});
+
+test('an old copy catches up from a leader that has joined since', async () => {
+  const { world, nodes, write } = await three({ leaderPreference: ['host=d'] });
+  const [a, , c] = nodes;
+  const copy = a.files.fork('process');
+  const d = world.node('d');
+  await d.start({ seeds: [a.address], label: ['host=d'] });
+  await world.allReady(d);
+  await world.settle(a.node.members.replace(c.node.nodeId, d.node.nodeId));
+  await world.until(() => d.leads(1), 600_000);
+  await write('paid');
+  await putBack(a, copy);
+  await world.until(() => a.machines.get(1)?.texts.join() === 'paid' && !a.isCopy);
+});
+
+test('a copy from before its cluster grew does not serve alone, and is refused', async () => {
+  const world = new ClusterWorld({ config: { numGroups: 1 } });
+  const [a, b, c] = [...(await world.startCluster('a')), world.node('b'), world.node('c')] as ClusterWorldNode[];
+  const copy = a!.files.fork('process');
+  for (const node of [b!, c!]) await node.start({ seeds: [a!.address] });
+  await world.until(() => world.settled(3));
+  for (const node of [b!, c!]) node.crash();
+  a!.config = { seeds: world.all.map(({ address }) => address) };
+  await putBack(a!, copy);
+  await world.virtual.advance(30_000);
+  expect(a!.node.lifecycle.phase).toBe('bootstrapping');
+  await b!.start();
+  await expect(world.settle(a!.node.whenReady())).rejects.toMatchObject({ code: 'StorageCorrupt' });
+});
+
+test('once a moved member votes, another may stop, and its own stop ends the suspicion', async () => {
+  const { world, nodes, write } = await three();
+  const [a, b] = nodes;
+  await putBack(b, b.files.fork('process'));
+  await world.settle(whenVoting(b.node));
+  a.crash();
+  await b.stop();
+  await b.start();
+  await write('paid');
 });
 
 test('an old copy commits nothing for a leader that it has helped to depose', async () => {

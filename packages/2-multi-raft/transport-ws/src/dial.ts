@@ -42,12 +42,13 @@ export async function connect(
   const resolved = anyFirst(await resolveHost(address, lookUp), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
   const hasZeroMask = listens && checked.allowPlain === undefined;
+  const dialled = [new URL(address.url).host, ...resolved.map((each) => each.address)].join(' ');
   return new Promise((resolve, reject) => {
     const startMs = checked.runtime.now();
     const webSocket = new WebSocket(address.url, offeredProtocols(handshake, checked.limits), {
       ...wsOptions,
       ...secureOptions,
-      ...(!address.secure && { headers: { [DIALLED_HEADER]: new URL(address.url).host } }),
+      ...(!address.secure && { headers: { [DIALLED_HEADER]: dialled } }),
       lookup: lookupOf(resolved),
       // Random masks protect proxies (RFC 6455, 10.3). No proxy reads what servers send each other over mutual TLS or
       // loopback, and a mask of zero saves both sides a pass over every byte.

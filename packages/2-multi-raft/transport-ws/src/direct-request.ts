@@ -2,14 +2,17 @@
 // look like one of them, but the request still names the address that the stranger has dialled.
 import type { IncomingMessage } from 'node:http';
 import { isLoopbackAddress } from '@flotilla/transport';
-import { type WebSocketAddress, webSocketAddress } from './address.js';
+import type { WebSocketAddress } from './address.js';
 import type { CheckedOptions } from './options.js';
-import { hasNetPermission, resolveHost } from './resolve.js';
+import { resolveHost } from './resolve.js';
 
 /** Headers that proxies add to a request. */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
 
-/** Repeats `Host`, which a proxy such as nginx replaces by the listener's address. */
+/**
+ * Repeats `Host`, which a proxy such as nginx replaces by the listener's address. Then follow the IP addresses that the
+ * dialler has found for it, all separated by spaces.
+ */
 export const DIALLED_HEADER = 'flotilla-dialled';
 
 /** The parts of a request that show which way it came. */
@@ -17,8 +20,14 @@ export type Arrival = Pick<IncomingMessage, 'headers'> & {
   readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
 };
 
-function dialledUrl(headers: Arrival['headers']): string {
-  return `ws://${String(headers[DIALLED_HEADER] ?? headers.host ?? '')}`;
+/** A page, curl and earlier releases give no IP addresses. */
+function dialled(headers: Arrival['headers']): { readonly url: URL | null; readonly ips: readonly string[] } {
+  const [host, ...ips] = String(headers[DIALLED_HEADER] ?? headers.host ?? '').split(' ');
+  return { url: URL.parse(`ws://${host}`), ips: ips.map(unmapped) };
+}
+
+function unmapped(ip: string): string {
+  return ip.replace(/^::ffff:/, '');
 }
 
 export function hasProxyHeader({ headers }: Pick<Arrival, 'headers'>): boolean {
@@ -31,37 +40,29 @@ export function hasProxyHeader({ headers }: Pick<Arrival, 'headers'>): boolean {
  * @param ownName The host of the listener's address
  */
 export function namesOwnAddress({ headers, socket }: Arrival, ownName?: string): boolean {
-  const url = URL.parse(dialledUrl(headers));
+  const { url, ips } = dialled(headers);
+  const ownIp = unmapped(socket.localAddress ?? '');
   if (url === null || Number(url.port || 80) !== socket.localPort) return false;
+  if (ips.length > 0) return ips.includes(ownIp) && isLoopbackAddress(ownIp);
   const { hostname } = url;
   if (hostname === ownName || /(^|\.)localhost\.?$/.test(hostname)) return true;
   // IPv6 has one loopback address, with several spellings.
   if (hostname.startsWith('[')) return isLoopbackAddress(hostname.slice(1, -1));
-  return hostname === socket.localAddress?.replace(/^::ffff:/, '') && isLoopbackAddress(hostname);
+  return hostname === ownIp && isLoopbackAddress(hostname);
 }
 
 /**
- * Whether a request names one of the aliases, or a host name with the listener's port, and that address is on
- * loopback here. Never rejects.
+ * Whether a request names one of the aliases, and that address is on loopback here. No other name counts: a computer's
+ * own name often leads to loopback there, and to a forwarder from elsewhere. Never rejects.
  */
 export async function namesLocalAlias(
-  { headers, socket }: Arrival,
+  { headers }: Arrival,
   aliases: readonly WebSocketAddress[],
   options: CheckedOptions,
 ): Promise<boolean> {
-  try {
-    const named = new URL(dialledUrl(headers)).host;
-    const alias = aliases.find(({ url }) => new URL(url).host === named);
-    const address = alias ?? webSocketAddress(`ws://${named}`);
-    const { kind, host } = address.parsed;
-    const isOtherName = kind === 'name' && address.port === socket.localPort;
-    // A stranger must not make Deno ask its user for a permission.
-    if (alias === undefined && !(isOtherName && (options.resolve !== undefined || hasNetPermission(host))))
-      return false;
-    await resolveHost(address, options);
-    return true;
-  } catch {
-    // The address is malformed, unknown, or beyond loopback.
-    return false;
-  }
+  const { url: named, ips } = dialled(headers);
+  const alias = aliases.find(({ url }) => URL.parse(url)?.host === named?.host);
+  if (alias === undefined || !ips.every(isLoopbackAddress)) return false;
+  const [lookup] = await Promise.allSettled([resolveHost(alias, options)]);
+  return lookup.status === 'fulfilled';
 }

@@ -38,16 +38,10 @@ function unresolved(url: string, host: string, cause: unknown): FlotillaError<'U
   return unreachable(url, `${url}: ${host} cannot be resolved`, { cause });
 }
 
-type AskDeno = (permission: { readonly name: 'net'; readonly host: string }) => { readonly state: string };
-
 interface DenoGlobal {
-  readonly permissions: { readonly requestSync: AskDeno; readonly querySync: AskDeno };
-}
-
-/** Whether a name may be looked up without a prompt. */
-export function hasNetPermission(host: string): boolean {
-  const { Deno: deno } = globalThis as { readonly Deno?: DenoGlobal };
-  return deno === undefined || deno.permissions.querySync({ name: 'net', host }).state === 'granted';
+  readonly permissions: {
+    requestSync(permission: { readonly name: 'net'; readonly host: string }): { readonly state: string };
+  };
 }
 
 /**

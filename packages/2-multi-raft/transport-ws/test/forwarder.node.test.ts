@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import type { WebSocketTransportOptions } from '@flotilla/transport-ws';
 import { expect, onTestFinished, test } from 'vitest';
+import { namesOwnAddress } from '../src/direct-request.js';
 import { codeOf, dial, listen, observed } from './sides.js';
 
 const LISTEN = 'ws://127.0.0.1:0';
@@ -42,13 +43,16 @@ test.each<[string, (address: string) => WebSocketTransportOptions, boolean]>([
   else expect(await codeOf(dial(client.transport, address))).toBe('Unauthorized');
 });
 
-test('a plain listener refuses another port, and a name of another computer with its own port', async () => {
-  await using server = observed({ resolve: (host) => (host === 'db.test' ? onLoopback : elsewhere)(host) });
+test('a plain listener refuses another port, and a name that leads the dialler to another address', async () => {
+  await using server = observed({ resolve: onLoopback });
   const port = Number(new URL((await listen(server.transport, LISTEN)).address).port);
   await using client = observed({ resolve: onLoopback });
-  const forwarders = [await startForwarder(() => port), await startForwarder(() => port, true)];
-  for (const address of [...forwarders.map((own) => `ws://127.0.0.1:${own}`), `ws://db.example:${port}`])
+  for (const rewritesHost of [false, true]) {
+    const address = `ws://127.0.0.1:${await startForwarder(() => port, rewritesHost)}`;
     expect(await codeOf(dial(client.transport, address))).toBe('Unauthorized');
-  for (const host of ['127.0.0.1', 'localhost', 'app.localhost', 'db.test'])
-    await dial(client.transport, `ws://${host}:${port}`);
+  }
+  for (const host of ['127.0.0.1', 'localhost', 'db.test']) await dial(client.transport, `ws://${host}:${port}`);
+  const socket = { localAddress: '127.0.0.1', localPort: port };
+  for (const headers of [{ host: `db.test:${port}` }, { 'flotilla-dialled': `db.test:${port} 192.0.2.1` }])
+    expect(namesOwnAddress({ headers, socket })).toBe(false);
 });

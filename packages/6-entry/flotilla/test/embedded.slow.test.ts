@@ -89,9 +89,9 @@ test('when ready() of a late third member resolves, it votes, and another member
     commands: { set: (note, text: string) => void (note.text = text) },
   });
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
-  const start = async (id: number) =>
-    running.use(await replicate({ machine, id, members, numGroups: 2, folder: join(folder.path, `${id}`) }));
-  const [first, second] = [await start(1), await start(2)];
+  const start = async (id: number, more = {}) =>
+    running.use(await replicate({ machine, id, members, numGroups: 2, folder: join(folder.path, `${id}`), ...more }));
+  const [first, second] = [await start(1, { forceBootstrap: true }), await start(2)];
   await Promise.all([first.ready(), second.ready()]);
   // With this much data, the third gets its replicas only some time after its join.
   await first.of('note').set('x'.repeat(100_000));

@@ -44,11 +44,28 @@ test.for([
     await using _first = await replicate(first);
     await using second = await replicate({ ...QUICK, ...(await newPlace()), folder: join(folder, '2'), seeds: listen });
     await second.of().add(1);
+    await second.ready();
   }
   for (const name of given.deleted) await rm(join(folder, name), { recursive: true });
   await using again = await replicate(first);
   const adding = again.of(NO_KEY, { timeoutMs: given.outcome === 1 ? 60_000 : 2_000 }).add(1);
   expect(await adding.catch(({ code }) => code)).toBe(given.outcome);
+});
+
+test('the only founder of a group over bytes is refused without its folder, once the group has grown', async () => {
+  const [{ folder, listen }, other] = [await newPlace(), await newPlace()];
+  vi.stubEnv('XDG_STATE_HOME', join(other.folder, '..'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const bytes = () => ({ apply: () => [], snapshot: () => ({ async *read() {}, release() {} }), async restore() {} });
+  const startFirst = () => replicate({ id: 1, members: { 1: listen }, folder, machine: bytes() });
+  {
+    await using first = await startFirst();
+    const members = { 1: listen, 2: other.listen };
+    await using _second = await replicate({ id: 2, members, join: true, folder: other.folder, machine: bytes() });
+    await first.addMember(2, other.listen);
+  }
+  await rm(folder, { recursive: true });
+  await expect(startFirst()).rejects.toMatchObject({ code: 'InvalidConfig', details: { key: 'members' } });
 });
 
 test('a member without seeds may listen on any free port, also after a restart', async () => {

@@ -1,5 +1,6 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
 import type { FlotillaError } from '@flotilla/errors';
+import { delay } from '@flotilla/runtime';
 import { waitUntil } from '../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../host/errors.js';
 import type { Retries } from '../host/session/retries.js';
@@ -17,10 +18,14 @@ export function peersOf(node: ClusterNode): Peers | undefined {
   return node.internals().member?.peers;
 }
 
-/** Like `whenReady`, but also waits until the node votes in the groups that need it: see `ThirdVoterWait`. */
+/** Like `whenReady`, but also waits until the node votes in the groups that need it, if it can. */
 export async function whenVoting(node: ClusterNode, signal?: AbortSignal): Promise<void> {
   const lifecycle = node.internals();
   await lifecycle.whenReady(signal);
+  const { runtime, config, folder } = lifecycle;
+  // On a full disk, a copy cannot catch up.
+  while (folder.isCatchingUp && !lifecycle.requireMember().data.isSilent && signal?.aborted !== true)
+    await delay(runtime, config.tickMs);
   const { thirdVoter } = lifecycle.requireMember().control;
   await waitUntil({
     watch: (listener) => {

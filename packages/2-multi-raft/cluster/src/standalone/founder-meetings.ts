@@ -47,7 +47,8 @@ export class FounderMeetings {
     if (missing.length === 0) return undefined;
     return (
       `member ${replica.nodeId} has never met member ${missing.join(', ')}, which may hold the group already. ` +
-      'A new group begins only when all its founders have met, so start them all, or found it with a shorter list'
+      'A new group begins only when all its founders have met, so start them all. ' +
+      'Only if there has never been a group, you may begin again with a shorter list and empty folders'
     );
   }
 }

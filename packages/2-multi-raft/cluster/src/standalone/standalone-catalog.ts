@@ -56,7 +56,7 @@ export async function readFolder(stored: Catalog, owner: FolderClaim, runtime: R
       catalog.saveStandalone({ id, clusterId, folders: all });
     if (known === undefined || known.clusterId !== clusterId) await save(folders);
     const replicas = new ReplicaList(record.groups, (held) => catalog.saveGroups(held));
-    const starts = await saveStart(catalog, withStart(record.starts ?? NO_STARTS, runtime.wallClock()));
+    const starts = await saveStart(catalog, withStart(record, runtime.wallClock()));
     return { catalog, replicas, folders: new MemberFolders(id, folders, save), starts };
   };
   return { record, claim };

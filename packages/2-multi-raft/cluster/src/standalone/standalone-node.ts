@@ -260,6 +260,11 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
         this.#checkFolders(hello, setup);
         this.#folder?.check(this.id, hello);
       },
+      checkStranger: (hello) => {
+        // The only founder of a group that has grown does not know the others once it has lost its folder.
+        const own = hello.folders?.get(this.id);
+        if (own !== undefined && own !== setup.folderId) this.#checkFolders(hello, setup);
+      },
       onEvent: (event) => {
         if (event.name !== 'peer.refused') return;
         // A member that replaces another at the same address also gets the dials for the old one.

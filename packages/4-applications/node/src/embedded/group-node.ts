@@ -13,6 +13,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
 import { closeInOrder } from '../close-in-order.js';
+import type { MemberNotes } from '../lifecycle/member-notes.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { EmbeddedServer } from './embedded-server.js';
@@ -26,6 +27,7 @@ interface GroupNodeParts {
   readonly lifecycle: ServerLifecycle;
   readonly folder: FolderWatch | undefined;
   readonly reloader: CertificateReloader | undefined;
+  readonly notes: MemberNotes | undefined;
   /** Why the node takes no part now; undefined while it does. */
   readonly failure: () => FlotillaError | undefined;
   /** The replica had stopped, and runs again. */
@@ -41,6 +43,8 @@ const CATCH_UP_RETRY_MS = 100;
 /** A `RaftNode` with the life cycle of a server. */
 export class GroupNode extends RaftNode implements GroupServer {
   readonly #parts: GroupNodeParts;
+  /** The addresses of the members, which the node keeps up to date. */
+  #members: ReadonlyMap<number, string> = new Map();
   #hasStarted = false;
   #hasCaughtUp = false;
   #diskFull: FlotillaError | undefined;
@@ -53,6 +57,7 @@ export class GroupNode extends RaftNode implements GroupServer {
   override async start(): Promise<void> {
     await super.start();
     this.#hasStarted = true;
+    this.#members = this.runningParts().setup.members;
     const { logger } = this.#parts.lifecycle;
     this.runningParts().groups.observe({
       groupReopened: (group, source) => this.#reopened(group, source),
@@ -60,10 +65,21 @@ export class GroupNode extends RaftNode implements GroupServer {
         const { name, ...fields } = damageEvent(damage, failure);
         logger.warn(name, fields);
       },
+      // Outside of the loop's turn, after which the list of members has the change.
+      confChangeApplied: () => queueMicrotask(() => this.#noteMembers()),
       filesSetAside: (group, path) => logger.warn('group.files_kept', { group, path }),
       commandsSlowed: (group) => logger.warn('snapshot.commands_slowed', { group }),
     });
+    this.#noteMembers();
     void this.#catchUp();
+  }
+
+  #noteMembers(): void {
+    if (this.#parts.notes === undefined) return;
+    const others = new Map(this.#members);
+    const own = others.get(this.id);
+    others.delete(this.id);
+    this.#parts.notes.update(own, [...others.values()]);
   }
 
   #reopened(group: number, source: 'own' | 'peer'): void {

@@ -1,6 +1,7 @@
 import type { RaftNodeOptions } from '@flotilla/cluster/internal';
 import { type FlotillaError, invalidConfig } from '@flotilla/errors/internal';
 import { closeInOrder } from '../close-in-order.js';
+import { MemberNotes } from '../lifecycle/member-notes.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { openResources } from '../server/open-resources.js';
 import { requirePermissions, type ServerConfig } from '../server/server-config.js';
@@ -44,6 +45,12 @@ async function openGroup(
   const resources = stack.use(await openResources(config, lifecycle));
   const { storage, transports, folder } = resources;
   const { listen } = config.node;
+  const { id, members, join = false } = options;
+  const mayFoundAlone = members.size === 1;
+  const noting = { dataFolder: config.dataFolder, mayFoundAlone };
+  const notes = stack.use(mayFoundAlone || join ? await MemberNotes.open(noting) : undefined);
+  if (notes !== undefined && notes.others.length > 0 && (await storage.catalog.load()).size === 0)
+    throw groupHasGrown(id, notes);
   // A single group pins no keys.
   const holder = { addresses: listen, record: () => ({ nodeId: 0, spkiPins: [] }) };
   const reloader = certificateReloaderOf(config, resources, holder, lifecycle.logger);
@@ -56,7 +63,7 @@ async function openGroup(
   const close = (): Promise<void> => closeInOrder(() => kept[Symbol.asyncDispose](), program.close);
   const node = new GroupNode(
     { runtime: lifecycle.runtime, ...options, storage, transports, onFailed },
-    { lifecycle, folder, reloader, failure: () => failure, reopened, close },
+    { lifecycle, folder, reloader, failure: () => failure, reopened, close, notes },
   );
   await node.start();
   const kept = stack.move();
@@ -67,4 +74,12 @@ async function openGroup(
     dataFolder: config.dataFolder,
   });
   return node;
+}
+
+function groupHasGrown(id: number, { others, path }: MemberNotes): FlotillaError {
+  return invalidConfig(
+    'members',
+    `member ${id} had a group with ${others.join(', ')}, and its folder is empty. Mount its disk, or start it under a ` +
+      `new id with join: true, and call replaceMember. If that group is gone for good, delete ${path}`,
+  );
 }

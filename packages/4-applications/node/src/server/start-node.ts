@@ -4,10 +4,10 @@ import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { groupsWithSessions, internalsOf } from '@flotilla/kv/internal/endpoint';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
 import { PublicHttp } from '../http/public-http.js';
-import { GrownCluster } from '../lifecycle/grown-cluster.js';
 import type { ServerLifecycle, StopSteps } from '../lifecycle/server-lifecycle.js';
 import { MemberFiles } from '../tenants/member-files.js';
 import { VERSION } from '../version.js';
+import { followMembers, notesOf, withNotedSeeds } from './grown-cluster.js';
 import { openNode, type OpenNode, type ProgramParts } from './open-node.js';
 import { readinessChecks, servingChecks } from './readiness.js';
 import { builtInAddresses, type ServerConfig, validateConfig } from './server-config.js';
@@ -72,12 +72,11 @@ export async function startNode(
     stack.defer(() => endpoint.close());
     http = endpoint.address;
   }
-  const grown = await GrownCluster.of(config);
+  const notes = stack.use(await notesOf(config));
+  const withNoted = withNotedSeeds(config, notes?.others);
   const files = new MemberFiles(config.dataFolder, groups, parts.databases);
   const open = stack.use(
-    await lifecycle.retry(() =>
-      openNode(grown?.applyTo(config) ?? config, { ...parts, groups, files, lifecycle, startedAt, http, pageHttp }),
-    ),
+    await lifecycle.retry(() => openNode(withNoted, { ...parts, groups, files, lifecycle, startedAt, http, pageHttp })),
   );
   progress.open = open;
   opened.resolve(open);
@@ -87,8 +86,8 @@ export async function startNode(
   const { dataFolder } = config;
   logger.info('server.started', { version: VERSION, pid: process.pid, listen: node.listening, http, dataFolder });
   warnOfIgnoredSettings(config, node, logger);
-  if (grown !== undefined) stack.use(grown.follow(node));
-  stack.use(warnWhileEmpty(node, grown, lifecycle));
+  if (notes !== undefined) stack.use(followMembers(node, notes));
+  stack.use(warnWhileEmpty(node, withNoted === config ? undefined : notes, lifecycle));
   const kept = stack.move();
   let lent: LentClient | undefined;
   const client = async (signal?: AbortSignal): Promise<FlotillaClient> => {

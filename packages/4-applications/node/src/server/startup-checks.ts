@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing/internal';
-import type { GrownCluster } from '../lifecycle/grown-cluster.js';
+import type { MemberNotes } from '../lifecycle/member-notes.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { Logger } from '../log/logger.js';
 import { bindError } from './preconditions.js';
@@ -46,13 +46,13 @@ const EMPTY_REPORT_MS = 15_000;
 /** Says why a server with an empty folder has no cluster, also to a program that has asked for no log. */
 export function warnWhileEmpty(
   node: ClusterNode,
-  grown: GrownCluster | undefined,
+  notes: MemberNotes | undefined,
   { runtime, logger }: Pick<ServerLifecycle, 'runtime' | 'logger'>,
 ): Disposable {
-  if (node.clusterId === undefined && grown !== undefined && grown.others.length > 0) {
+  if (node.clusterId === undefined && notes !== undefined) {
     const note =
-      `this server had a cluster with ${grown.others.join(', ')}, and its folder is empty. It joins that cluster, so ` +
-      `start those servers. If the cluster is gone for good, delete ${grown.path}`;
+      `this server had a cluster with ${notes.others.join(', ')}, and its folder is empty. It joins that cluster, so ` +
+      `start those servers. If the cluster is gone for good, delete ${notes.path}`;
     logger.warn('data_folder.empty', { note });
   }
   const timer = runtime.setTimer(EMPTY_REPORT_MS, () => {

@@ -1,7 +1,7 @@
 import { toHex } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
-import { type NodeMemory, nodesInState } from '@flotilla/routing/internal';
+import { METADATA_GROUP, type NodeMemory, nodesInState } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
@@ -19,6 +19,7 @@ import { PeerRequests, type SendRequest } from '../../host/peers/peer-requests.j
 import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
 import { FIRST_REPLICAS, isBeingFounded } from '../metadata/being-founded.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
+import { checkLoneCopy } from '../bootstrap/lone-copy.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
 import { isSharedDisk } from '../bootstrap/shared-disk.js';
@@ -95,12 +96,11 @@ export class NodeLifecycle extends Lifecycle {
       save: (epoch) => this.#saveEpoch(epoch),
       onEvent: this.#emit,
     });
-    const { starts = NO_STARTS } = record;
     this.folder = new CopiedFolder({
       runtime,
       mark: options.catalog.copyMark,
       // Pages come and go, and never vote.
-      starts: config.voter ? withStart(starts, runtime.wallClock()) : NO_STARTS,
+      starts: config.voter ? withStart(record, runtime.wallClock()) : NO_STARTS,
       save: (changed) => catalog.saveStarts(changed),
       waiting: (reason) => this.#emit({ name: 'storage.copied', reason }),
     });
@@ -163,7 +163,20 @@ export class NodeLifecycle extends Lifecycle {
     if (this.view.state.topology.nodes.get(this.nodeId)?.state === 'decommissioned')
       throw removedFromCluster(this.nodeId);
     validateLevel(this.config.maxClusterLevel, this.nodeId, this.view.state.level);
+    const isOnlyVoter = this.view.state.routing.groups.get(METADATA_GROUP)?.voters.join() === `${this.nodeId}`;
+    if (isOnlyVoter && this.folder.isCopy) await this.#checkLoneCopy();
     await this.#becomeMember(this.#record.groups);
+  }
+
+  #checkLoneCopy(): Promise<void> {
+    const { runtime, clusterId, view, folder } = this;
+    const waiting = (silent: string): void => {
+      const reason = `this data folder is a copy, and its cluster may have grown since. Start ${silent}. ${folder.ifGoneForGood}`;
+      this.to({ phase: 'bootstrapping', waitingFor: reason });
+      this.#emit({ name: 'storage.copied', reason });
+    };
+    const { signal } = this.#abort;
+    return checkLoneCopy({ runtime, seeds: this.#seeds, clusterId, topology: view.state.topology, waiting, signal });
   }
 
   /** Whether this node was restored or recovered, is still alone, and has seeds that may have been too. */

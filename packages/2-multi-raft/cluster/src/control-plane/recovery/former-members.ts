@@ -1,4 +1,4 @@
-import { FlotillaError, timedOut, toFlotillaError } from '@flotilla/errors/internal';
+import { FlotillaError, invalidConfig, timedOut, toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
@@ -14,12 +14,14 @@ const ANSWER_TIMEOUT_MS = 3_000;
  * Dials the other voters before a recovery. If they are a majority together with the stopped node, the cluster lives,
  * and a recovery would make a second one. A server that refuses the connection may be a member, so it counts.
  *
- * @throws UnsafeMembershipChange; InvalidConfig if this process may not dial
+ * @param isOwnFailure Whether a dial has failed because this process lacks what its transport needs
+ * @throws UnsafeMembershipChange; InvalidConfig if this process cannot dial
  */
 export async function checkMajorityIsGone(
   { clusterId, node, others, voters }: ClusterRecoveryReport,
   runtime: Runtime,
   transports: readonly Transport[],
+  isOwnFailure: (error: FlotillaError) => boolean,
 ): Promise<void> {
   const ignore = (): void => undefined;
   const identity = { clusterId: undefined, nodeId: 0, incarnation: node.incarnation, clusterEpoch: 0, hostEpoch: 0 };
@@ -32,7 +34,9 @@ export async function checkMajorityIsGone(
     control: ignore,
     client: ignore,
   });
-  const answersAt = async (id: number, address: string): Promise<boolean> => {
+  /** Undefined if this process cannot ask. */
+  const answersAt = async (id: number, address: string): Promise<boolean | undefined> => {
+    if (!links.canDial(address)) return undefined;
     const deadline = { ms: ANSWER_TIMEOUT_MS, expired: () => timedOut('dial', ANSWER_TIMEOUT_MS) };
     try {
       const { hello, close } = await withDeadline(runtime, deadline, (signal) => links.dialForJoin(address, signal));
@@ -41,12 +45,13 @@ export async function checkMajorityIsGone(
     } catch (cause) {
       const error = toFlotillaError(cause);
       if (error.code === 'InvalidConfig') throw error;
-      return isRefusal(error);
+      return isOwnFailure(error) ? undefined : isRefusal(error);
     }
   };
   const ask = async (member: NodeInfo): Promise<NodeInfo[]> => {
-    const dials = member.addresses.filter((each) => links.canDial(each)).map((each) => answersAt(member.id, each));
-    return (await Promise.all(dials)).includes(true) ? [member] : [];
+    const answers = await Promise.all(member.addresses.map((address) => answersAt(member.id, address)));
+    if (answers.length > 0 && answers.every((each) => each === undefined)) throw cannotAsk(member);
+    return answers.includes(true) ? [member] : [];
   };
   const asking = Promise.all(others.filter(({ id }) => voters.includes(id)).map(ask));
   const running = (await asking.finally(() => links.close())).flat();
@@ -59,4 +64,9 @@ export async function checkMajorityIsGone(
       'cluster. Start this server as before, and the cluster serves with all its data',
     details: { node: node.id, group: METADATA_GROUP, voters: count, required: Math.floor(voters.length / 2) + 1 },
   });
+}
+
+function cannotAsk({ id, addresses }: NodeInfo): FlotillaError {
+  const reason = `this process cannot dial node ${id} at ${addresses.join(', ')}, so it does not know whether the cluster lives`;
+  return invalidConfig('transports', reason, { message: reason });
 }

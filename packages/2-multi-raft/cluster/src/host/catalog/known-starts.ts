@@ -14,8 +14,13 @@ const OWN_MAX = 16;
 /** A hello has 4 KiB, and a start takes about 8 bytes of it. */
 const OTHERS_MAX = 64;
 
-/** The record after one more start of this node. */
-export function withStart({ own, others }: StartRecord, wallClockMs: number): StartRecord {
+/** The record of a folder after one more start. */
+export function withStart(
+  { starts, groups }: { readonly starts?: StartRecord | undefined; readonly groups: readonly unknown[] },
+  wallClockMs: number,
+): StartRecord {
+  // A used folder without a record is from before 0.12, and so older than any start that a peer remembers.
+  const { own, others } = starts ?? { ...NO_STARTS, own: groups.length > 0 ? [0] : [] };
   const start = Math.max(Math.floor(wallClockMs), (own.at(-1) ?? 0) + 1);
   return { own: [...own, start].slice(-OWN_MAX), others };
 }

@@ -18,7 +18,7 @@ export interface CopiedFolderOptions {
 }
 
 /** Election timeouts without a replica that waits, after which the folder has caught up. More may open meanwhile. */
-const SETTLED_ELECTIONS = 10;
+const SETTLED_ELECTIONS = 4;
 /** Election timeouts after which the operator hears of replicas that still wait. */
 const REPORT_ELECTIONS = 10;
 
@@ -64,21 +64,37 @@ export class CopiedFolder implements Disposable {
     this.#checkLater();
   }
 
+  get isCopy(): boolean {
+    return this.#isCopy;
+  }
+
+  /** Whether a replica will vote soon, without another member having to start. */
+  get isCatchingUp(): boolean {
+    return this.#waiting.some((copied) => copied.isCatchingUp);
+  }
+
+  /** Completes a sentence that names servers which must answer. */
+  get ifGoneForGood(): string {
+    const path = this.#options.mark?.path;
+    const deletion = path === undefined ? '' : `delete ${path}, `;
+    return `If that is gone for good, and this folder is the latest copy, stop this server, ${deletion}and start it again`;
+  }
+
   /** Why replicas do not vote, and what the operator can do; undefined if none waits for a voter. */
   get problem(): string | undefined {
     const leaderless = this.#waiting.filter((copied) => !copied.hearsLeader);
     const silent = [...new Set(leaderless.flatMap(({ silentVoters }) => silentVoters))].sort((a, b) => a - b);
     if (silent.length === 0) return undefined;
-    const path = this.#options.mark?.path;
     return (
       'this data folder was copied or put back, and may lack writes that it has acknowledged. So this server does not ' +
       `vote until the others have a leader, or all of them answer. Start member ${silent.join(', ')}. ` +
-      `If that is gone for good, and this folder is the latest copy, stop this server, ${path === undefined ? '' : `delete ${path}, `}and start it again`
+      this.ifGoneForGood
     );
   }
 
   [Symbol.dispose](): void {
     this.#timer?.cancel();
+    if (this.#isCopy && this.#isOpen && this.#groups !== undefined && this.#waiting.length === 0) this.#accept();
     this.#groups = undefined;
   }
 
@@ -100,14 +116,18 @@ export class CopiedFolder implements Disposable {
   }
 
   #check(): void {
-    const { mark, waiting } = this.#options;
+    const { waiting } = this.#options;
     const { problem } = this;
     if (problem === undefined) this.#elapsed = 0;
     else if (++this.#elapsed === REPORT_ELECTIONS) waiting(problem);
     this.#settled = this.#waiting.length === 0 ? this.#settled + 1 : 0;
     if (this.#settled < SETTLED_ELECTIONS) return this.#checkLater();
+    this.#accept();
+  }
+
+  #accept(): void {
     this.#isCopy = false;
-    mark?.set(false);
+    this.#options.mark?.set(false);
     this.starts.forgetEarlier();
   }
 }

@@ -50,6 +50,12 @@ export class CopiedReplica {
     return this.#group.ticks < this.#leader.lastTick + this.#timing.electionTicks;
   }
 
+  /** Whether it is a voter whose leader brings it up to date, or may be about to be heard. */
+  get isCatchingUp(): boolean {
+    const { raw, ticks } = this.#group;
+    return raw.isVoter(raw.id) && (this.hearsLeader || ticks < PROOF_ELECTIONS * this.#timing.electionTicks);
+  }
+
   /** Whether the core must not get this message. */
   withholds(message: Message): boolean {
     const { raw } = this.#group;
@@ -82,7 +88,8 @@ export class CopiedReplica {
     if (term !== raw.term) return false;
     if (result !== 'commit-beyond-log') return raw.termAt(raw.commit) === term;
     // A leader never sends again what was acknowledged to it. The leader of the next term knows nothing of that.
-    raw.step(createMessage({ type: MessageType.HeartbeatResp, to: raw.id, from, term: term + 1 }));
+    // This message only raises the term, and the core takes it even from a leader that the copy does not know.
+    raw.step(createMessage({ type: MessageType.ForgetLeader, to: raw.id, from, term: term + 1 }));
     quiescence.sendTerm(from);
     return false;
   }

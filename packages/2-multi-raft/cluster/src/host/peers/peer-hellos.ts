@@ -90,8 +90,8 @@ export class PeerHellos {
     };
     const handshake = this.#handshake(own, (hello, remote) => {
       if (hello.role === 'client') validateClient(hello, remote, this.#options.identity());
-      else if (hello.clusterId === undefined || this.isUnknownPeer(hello)) return;
-      else this.validate(hello, remote);
+      else if (this.isUnknownPeer(hello)) this.#options.checkStranger?.(hello);
+      else if (hello.clusterId !== undefined) this.validate(hello, remote);
     });
     return {
       ...handshake,

@@ -44,6 +44,8 @@ export interface PeerLinksOptions {
   readonly evicted?: (error: FlotillaError) => void;
   /** A further check of a member's hello. It throws to refuse the member. */
   readonly checkMember?: (hello: Hello) => void;
+  /** The same for a node that claims to be a member, and is not known as one. */
+  readonly checkStranger?: (hello: Hello) => void;
   /** Whether the key with this pin, or this SPIFFE id, is refused in every role. */
   readonly isRevoked?: (pin: string) => boolean;
   readonly onEvent?: (event: PeerEvent) => void;

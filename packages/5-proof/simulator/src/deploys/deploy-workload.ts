@@ -109,7 +109,7 @@ export class DeployWorkload implements Workload {
     const sent: SentEntry = { ...entry, ...(phone !== undefined && { phone }), key, outcome: 'unknown' };
     this.#sent.push(sent);
     const command = uses.find((each) => each === 'tag' || each === 'draft');
-    const outcome = await this.#outcomeOf(caller, key, uses, () =>
+    const outcome = await this.#outcomeOf(caller, key, { name: command ?? 'add', uses }, () =>
       command === undefined ? tenant.add(entry, phone) : tenant[command](id),
     );
     sent.outcome = typeof outcome === 'string' ? outcome : 'stored';
@@ -118,9 +118,11 @@ export class DeployWorkload implements Workload {
 
   /** It names the columns of the caller's release. */
   async #read(caller: Caller, key: string, options: CommandOptions): Promise<void> {
-    const columns = ['id', ...caller.release.features.filter((each) => each === 'phone' || each === 'color')];
+    const columns = ['id', ...caller.release.features.filter(changesAdd)];
     const sql = `SELECT name, (SELECT ${columns.map((name) => `count(${name})`).join(' + ')} FROM entries) FROM runs`;
-    const outcome = await this.#outcomeOf(caller, key, [], () => caller.tenants.of(key, options).select(sql));
+    const outcome = await this.#outcomeOf(caller, key, { name: 'select', uses: [] }, () =>
+      caller.tenants.of(key, options).select(sql),
+    );
     if (typeof outcome === 'string') return;
     // A client's call needs the newest release, which may have taken a migration back.
     const needed = caller.member === undefined || caller.release.isBad ? FIRST_RELEASE : caller.release;
@@ -132,7 +134,7 @@ export class DeployWorkload implements Workload {
   async #outcomeOf<T>(
     { member, release }: Caller,
     key: string,
-    uses: readonly Feature[],
+    { name, uses }: { readonly name: string; readonly uses: readonly Feature[] },
     call: () => Promise<T>,
   ): Promise<{ readonly result: T } | 'definite' | 'unknown'> {
     const { history, current } = this.rollout;
@@ -144,7 +146,11 @@ export class DeployWorkload implements Workload {
     } catch (error) {
       const what = `a call of ${member ?? 'a client'} on ${key}, with the release "${release.name}" and [${uses.join()}]`;
       if (isFlotillaError(error, 'InvalidArgument')) {
-        if (history.slice(oldest).every(({ features }) => uses.every((each) => features.includes(each))))
+        const running = history.slice(oldest);
+        // Above three members, a function that changes beside a migration may be refused whatever its arguments are.
+        const versionsOfAdd = new Set(running.map(({ features }) => features.filter(changesAdd).join()));
+        const mayBeRefused = name === 'add' && versionsOfAdd.size > 1 && this.#context.cluster.endpoints.length > 3;
+        if (!mayBeRefused && running.every(({ features }) => uses.every((each) => features.includes(each))))
           violated('old-code-serves', `${what}, which all members can run, was refused: ${error.message}`);
         if (hadReplica && this.#hasReplica(member, key))
           violated('runs-on-its-release', `${what}, was refused though ${member} has a replica: ${error.message}`);
@@ -207,4 +213,9 @@ export class DeployWorkload implements Workload {
   async close(): Promise<void> {
     await this.#client?.close();
   }
+}
+
+/** These features add a column, and change the command `add`. */
+function changesAdd(feature: Feature): boolean {
+  return feature === 'phone' || feature === 'color';
 }

@@ -27,6 +27,13 @@ export function copiesOf(
   });
 }
 
+/** Whether all replicas of each data group have applied the same entries. A move may just have opened an empty one. */
+export function areReplicasLevel(cluster: SimulatedCluster): boolean {
+  const statuses = [...cluster.nodes.values()].flatMap(({ running }) => running?.groupStatuses() ?? []);
+  const applied = new Map(statuses.map(({ group, appliedIndex }) => [group, appliedIndex]));
+  return statuses.every(({ group, appliedIndex }) => group === 0 || appliedIndex === applied.get(group));
+}
+
 /** Waits until all copies of a tenant's file are equal. Unlike a query, this does not migrate the tenant. */
 export async function settledFileOf(
   cluster: SimulatedCluster,

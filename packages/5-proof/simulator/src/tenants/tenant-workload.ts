@@ -9,7 +9,7 @@ import type { Observation } from '../observation/observation.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
 import { type JournalCode, type JournalEntry, REFUSED } from './journal-database.js';
 import { type JournalCall, JournalHistory } from './journal-history.js';
-import { copiesOf } from './tenant-copies.js';
+import { areReplicasLevel, copiesOf } from './tenant-copies.js';
 import type { TenantProcess } from './tenant-process.js';
 
 /** What the workload needs of its subject. */
@@ -219,7 +219,8 @@ export class TenantWorkload implements Workload {
   async check(): Promise<void> {
     const { cluster } = this.#context;
     const processes = [...this.#members.processes].filter(([name]) => cluster.nodes.get(name)?.isUp === true);
-    while (!processes.every(([, { isAtRest }]) => isAtRest)) await delay(cluster.director, TIMES.retry);
+    const isAtRest = (): boolean => processes.every(([, each]) => each.isAtRest) && areReplicasLevel(cluster);
+    while (!isAtRest()) await delay(cluster.director, TIMES.retry);
     if (this.#failure !== undefined) throw this.#failure;
     this.undecided = this.#history.check();
     for (const key of [...TARGETS.map((target) => target.key), MISSING]) this.#checkFiles(key);

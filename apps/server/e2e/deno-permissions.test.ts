@@ -85,8 +85,8 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     if (found === undefined) throw new Error(`no member ${place}`);
     return found;
   };
-  const serve = (one: Member): Subprocess => {
-    const started = start(['serve', ...one.flags], {
+  const serve = (one: Member, ...flags: string[]): Subprocess => {
+    const started = start(['serve', ...one.flags, ...flags], {
       on: commandLine('deno', one.permissions),
       env: { DENO_AUDIT_PERMISSIONS: one.audit },
     });
@@ -106,7 +106,8 @@ describe('a server on Deno needs the published permissions, and no more', () => 
 
   test('a cluster works with these permissions, and requests no others', async () => {
     await step('servers bootstrap, join, write, compact, send a snapshot, stop and restart', async () => {
-      serve(member(0));
+      // The third server starts late, so that it needs a snapshot.
+      serve(member(0), '--force-bootstrap');
       serve(member(1));
       // The second server is a learner until there is a third.
       await haveVoters(1);

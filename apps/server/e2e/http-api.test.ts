@@ -161,7 +161,7 @@ test('requests with an Idempotency-Key are applied once while their server is ki
   await servers.list[0]?.ready();
 });
 
-test('after a restore, tokens work and revoked ones stay revoked', async () => {
+test('after a restore that keeps the tokens, they work and revoked ones stay revoked', async () => {
   const tokens = [await bearer('kept'), await bearer('revoked')];
   await using admin = await connect(servers.endpoints);
   await admin.client.admin.tokens.revoke('revoked');
@@ -169,7 +169,9 @@ test('after a restore, tokens work and revoked ones stay revoked', async () => {
   expect(await run(['backup', file, `--endpoints=${servers.endpoints.join()}`])).toMatchObject({ code: 0 });
   const settings = { httpApi: 'token' };
   await using server = new Server({ folder: join(folder.path, 'restored'), ports: await freePorts(2), settings });
-  expect((await run(['restore', file, '--data-folder', server.data])).stdout).toContain('revoked subjects: 1');
+  expect((await run(['restore', file, '--data-folder', server.data, '--keep-tokens'])).stdout).toContain(
+    'revoked subjects: 1',
+  );
   await server.start();
   await server.ready();
   const reads = tokens.map((authorization) => fetch(`${server.http}/v1/range?key=a`, { headers: { authorization } }));

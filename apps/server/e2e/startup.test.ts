@@ -169,7 +169,7 @@ describe.each(runtimesInUse)('startup failures of a server on %s', (runtime) => 
   test('a port for peers that is taken: AddressInUse', async () => {
     const listen = servers.list[0]?.listen;
     expectRefusal(
-      await another('port-taken', { listen: [listen], seeds: [listen], startWaitMs: 0 }),
+      await another('port-taken', { listen: [listen], seeds: [listen], founders: 1, startWaitMs: 0 }),
       4,
       new RegExp(`${listen}.*(taken|in use)`),
     );

@@ -37,7 +37,15 @@ export async function measuredMembers(runtime: RuntimeName, hasThreads: readonly
   execFileSync('cc', ['-shared', '-fPIC', '-o', addon, `${import.meta.dirname}/malloc-bytes.c`]);
   const limited = ['-c', `ulimit -n ${DESCRIPTORS_MAX}; exec "$0" "$@"`, command, ...args];
   const members = seeds.map((listen, at) => {
-    const options = { listen, seeds, folder: join(path, `${at}`), numGroups: 4, hasThreads: hasThreads[at], addon };
+    const options = {
+      listen,
+      seeds,
+      founders: seeds.length,
+      folder: join(path, `${at}`),
+      numGroups: 4,
+      hasThreads: hasThreads[at],
+      addon,
+    };
     return stack.use(new Subprocess('sh', [...limited, JSON.stringify(options)], { interactive: true }));
   });
   for (const member of members) await member.until('it is ready', () => member.stdout.includes('ready'), 120_000);

@@ -6,12 +6,11 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
 /** Opens the recovery of a stopped node, runs `work` with it, and closes its storage. */
-async function recovering<T>(
-  { world, files }: ClusterWorldNode,
-  work: (recovery: ClusterRecovery) => Promise<T> | T,
-): Promise<T> {
+async function recovering<T>(node: ClusterWorldNode, work: (recovery: ClusterRecovery) => Promise<T> | T): Promise<T> {
+  const { world, files } = node;
   const runtime = world.virtual.createRuntime();
   const storage = await openStorage({ files, runtime });
+  Object.assign(storage.catalog, { copyMark: node.copyMark() });
   try {
     const stateMachine = (): RecordingMachine => new RecordingMachine();
     return await work(await ClusterRecovery.open({ storage, runtime, stateMachine }));
@@ -44,6 +43,8 @@ test('one of three nodes recovers alone with all its data; new nodes can join, a
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   const former = c.node.clusterId!;
   for (const node of nodes) node.crash();
+  // A careful operator recovers a copy of the folder.
+  c.isCopy = true;
 
   const clusterId = await world.settle(
     recovering(c, (recovery) => {
@@ -75,7 +76,7 @@ test('one of three nodes recovers alone with all its data; new nodes can join, a
   for (const { node } of [a, b]) {
     await expect(world.settle(node.whenReady())).rejects.toMatchObject({
       code: 'WrongCluster',
-      message: expect.stringMatching(/recovered without it.*recovered without it/),
+      message: expect.stringMatching(/recovered without it.*join as a new node/),
     });
   }
   for (const machine of [a, b]) await machine.stop();

@@ -215,3 +215,21 @@ describe.for([
     await group.propose(leader);
   });
 });
+
+test('a replica that was removed from its group does not keep a copied folder under suspicion', async () => {
+  const [nodes, all] = [new MultiRaftNodes(4), [1, 2, 3]];
+  for (const id of all) await nodes.start(id, all);
+  for (const id of all) for (const group of [1, 2]) await nodes.settle(nodes.node(id).node.addGroup(group, all));
+  await nodes.settle((await nodes.awaitLeader(2)).node.changeMembers(2, [{ remove: 3 }]));
+  await nodes.virtual.advance(5_000);
+  nodes.folders.set('copy', nodes.folders.get('3')!.fork('process'));
+  for (const folder of ['3', 'copy']) {
+    await nodes.node(3).stop();
+    await nodes.start(3, all, { folder });
+    await nodes.virtual.advance(30_000);
+  }
+  await nodes.node(1).stop();
+  for (const id of [2, 3]) await nodes.settle(nodes.node(id).node.addGroup(3, all));
+  await nodes.settle(nodes.node(3).node.propose(3, COMMAND));
+  expect(nodes.texts(3, 3)).toEqual(['acknowledged']);
+});

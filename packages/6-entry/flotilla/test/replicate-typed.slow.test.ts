@@ -34,6 +34,7 @@ test('without seeds, one member is a cluster that keeps its state and can grow',
 test.for([
   { deleted: ['1'], outcome: 'Timeout' },
   { deleted: ['1', '2'], outcome: 1 },
+  { deleted: ['1', '2'], outcome: 1, listsItself: true },
 ])('a first member without seeds starts again after the folders $deleted were deleted: $outcome', async (given) => {
   const { folder, listen } = await newPlace();
   vi.stubEnv('XDG_STATE_HOME', join(folder, 'state'));
@@ -42,7 +43,9 @@ test.for([
   const first = { ...QUICK, folder: join(folder, '1'), listen };
   {
     await using _first = await replicate(first);
-    await using second = await replicate({ ...QUICK, ...(await newPlace()), folder: join(folder, '2'), seeds: listen });
+    const own = (await newPlace()).listen;
+    const seeds = given.listsItself ? [listen, own] : listen;
+    await using second = await replicate({ ...QUICK, listen: own, folder: join(folder, '2'), seeds });
     await second.of().add(1);
     await second.ready();
   }

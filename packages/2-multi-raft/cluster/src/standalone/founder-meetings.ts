@@ -15,9 +15,12 @@ export class FounderMeetings {
   readonly #folders: MemberFolders | undefined;
   /** The nodes that this process has met. Its folder remembers those of earlier starts. */
   readonly #met = new Set<number>();
-  #reportAtMs: number | undefined;
+  readonly #isSingleGroup: boolean;
+  /** When the operator hears why a replica waits. */
+  readonly #reportAtMs = new WeakMap<Group, number>();
 
-  constructor(runtime: Runtime, folders: MemberFolders | undefined) {
+  constructor(runtime: Runtime, folders: MemberFolders | undefined, isSingleGroup: boolean) {
+    this.#isSingleGroup = isSingleGroup;
     this.#runtime = runtime;
     this.#folders = folders;
   }
@@ -27,28 +30,30 @@ export class FounderMeetings {
   }
 
   mayVote(replica: Group | undefined): boolean {
-    const reason = this.waitsFor(replica);
-    if (reason === undefined) return true;
+    const reason = replica && this.#waitsFor(replica);
+    if (replica === undefined || reason === undefined) return true;
     const nowMs = this.#runtime.now();
-    if (nowMs >= (this.#reportAtMs ??= nowMs + REPORT_AFTER_MS)) {
-      this.#reportAtMs = Infinity;
-      console.warn(`flotilla: ${reason}`);
-    }
+    const reportAtMs = this.#reportAtMs.get(replica) ?? nowMs + REPORT_AFTER_MS;
+    this.#reportAtMs.set(replica, nowMs < reportAtMs ? reportAtMs : Infinity);
+    if (nowMs >= reportAtMs) console.warn(`flotilla: ${reason}`);
     return false;
   }
 
   /** Why the replica does not vote; undefined if it does. */
-  waitsFor(replica: Group | undefined): string | undefined {
+  #waitsFor(replica: Group): string | undefined {
     // The first entries add the founders. Any further one is from a leader.
-    if (replica?.founders === undefined || replica.raw.lastIndex > replica.founders.length) return undefined;
+    if (replica.founders === undefined || replica.raw.lastIndex > replica.founders.length) return undefined;
     const hasMet = (node: number): boolean =>
       node === replica.nodeId || this.#met.has(node) || this.#folders?.known.has(node) === true;
     const missing = replica.founders.filter((node) => !hasMet(node));
     if (missing.length === 0) return undefined;
+    const [group, shorterList] = this.#isSingleGroup
+      ? ['the group', 'begin again with a shorter list and empty folders']
+      : [`group ${replica.id}`, 'call removeGroup for it, and add a group with a shorter list'];
     return (
-      `member ${replica.nodeId} has never met member ${missing.join(', ')}, which may hold the group already. ` +
+      `member ${replica.nodeId} has never met member ${missing.join(', ')}, which may hold ${group} already. ` +
       'A new group begins only when all its founders have met, so start them all. ' +
-      'Only if there has never been a group, you may begin again with a shorter list and empty folders'
+      `Only if ${group} has never had a leader, you may ${shorterList}`
     );
   }
 }

@@ -153,7 +153,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       epoch: NO_EPOCH,
       send: (node, body, signal) => links.request(node, body, signal),
     });
-    const meetings = new FounderMeetings(runtime, setup.folders);
+    const meetings = new FounderMeetings(runtime, setup.folders, isSingleGroup);
     const links = this.#newLinks(setup, hostEpoch, requests, meetings);
     const groups: HostedGroups = new HostedGroups({
       nodeId: this.id,

@@ -38,17 +38,20 @@ export class ClusterWorldNode extends TestNode {
     return this.events.filter((event): event is Extract<ClusterEvent, { name: N }> => event.name === name);
   }
 
+  copyMark() {
+    return { isCopy: this.isCopy, path: 'mark', set: (isCopy: boolean) => (this.isCopy = isCopy) };
+  }
+
   protected startNode({ config, runtime, storage, transport }: ComputerOptions): Promise<ClusterNode> {
     const { wrap, nodeOptions } = this.world.options;
     this.machines = new Map();
     if (this.hasSharedDisk) markSharedDisk(storage.catalog);
-    const copyMark = { isCopy: this.isCopy, path: 'mark', set: (isCopy: boolean) => (this.isCopy = isCopy) };
     return ClusterNode.start({
       config,
       transports: [this.#restricted(transport)],
       log: (worker) => storage.log(worker),
       snapshots: storage.snapshots,
-      catalog: Object.assign(storage.catalog, { copyMark }),
+      catalog: Object.assign(storage.catalog, { copyMark: this.copyMark() }),
       runtime,
       stateMachine: (group) => {
         const machine = new RecordingMachine();

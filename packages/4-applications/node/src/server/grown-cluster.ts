@@ -3,12 +3,12 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { MemberNotes } from '../lifecycle/member-notes.js';
 import type { ServerConfig } from './server-config.js';
 
-/** Undefined for a seed among others, which asks those. */
-export async function notesOf({ node, dataFolder }: ServerConfig): Promise<MemberNotes | undefined> {
+/** Undefined if the server may keep no notes. */
+export function notesOf({ node, dataFolder }: ServerConfig): Promise<MemberNotes | undefined> {
   const { seeds = [], listen, advertise = [], founders } = node;
   const own = seeds.filter((seed) => listen.includes(seed) || advertise.includes(seed));
   const mayFoundAlone = founders === 1 || (own.length > 0 && own.length === seeds.length);
-  return mayFoundAlone || own.length === 0 ? MemberNotes.open({ dataFolder, mayFoundAlone }) : undefined;
+  return MemberNotes.open({ dataFolder, mayFoundAlone });
 }
 
 /** The settings with which a founder joins the noted members. Only `forceBootstrap` still founds a cluster. */

@@ -49,7 +49,7 @@ export function warnWhileEmpty(
   notes: MemberNotes | undefined,
   { runtime, logger }: Pick<ServerLifecycle, 'runtime' | 'logger'>,
 ): Disposable {
-  if (node.clusterId === undefined && notes !== undefined) {
+  if (node.nodeId === 0 && notes !== undefined) {
     const note =
       `this server had a cluster with ${notes.others.join(', ')}, and its folder is empty. It joins that cluster, so ` +
       `start those servers. If the cluster is gone for good, delete ${notes.path}`;

@@ -129,6 +129,8 @@ export class ClusterRecovery {
     const { nodeId, clusterEpoch } = record;
     const membership = { clusterId, nodeId, clusterEpoch, groups, metadata, staged, recovery: { replaces } };
     await catalog.saveMembership(membership);
+    // The new cluster begins with this folder, so nobody can have a later copy.
+    storage.catalog.copyMark?.set(false);
     await finishStaged(catalog, storage.snapshots, { ...record, ...membership });
     return clusterId;
   }

@@ -61,7 +61,7 @@ export async function checkMajorityIsGone(
   throw new FlotillaError('UnsafeMembershipChange', {
     message:
       `the cluster has not lost its majority, since servers answer as ${names}. A recovery would make a second ` +
-      'cluster. Start this server as before, and the cluster serves with all its data',
+      'cluster. Start this server as before. If a group then still lacks its majority, use "flotilla repair"',
     details: { node: node.id, group: METADATA_GROUP, voters: count, required: Math.floor(voters.length / 2) + 1 },
   });
 }

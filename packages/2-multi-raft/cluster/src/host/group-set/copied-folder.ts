@@ -99,7 +99,8 @@ export class CopiedFolder implements Disposable {
   }
 
   get #waiting(): CopiedReplica[] {
-    return this.#isCopy ? [...(this.#groups?.set.all() ?? [])].flatMap(({ copied }) => copied ?? []) : [];
+    const groups = this.#isCopy ? [...(this.#groups?.set.all() ?? [])] : [];
+    return groups.flatMap(({ copied }) => (copied?.isLeftOver === false ? copied : []));
   }
 
   #suspect(group: Group | undefined): void {

@@ -5,6 +5,7 @@ import type { GroupTiming } from './group-options.js';
 interface CopiedGroup {
   readonly raw: RawNode;
   readonly ticks: number;
+  readonly isReplaying: boolean;
   readonly quiescence: { sendTerm(to: number): void };
 }
 
@@ -15,6 +16,8 @@ type Report = LogEnd & Pick<Message, 'term'>;
 
 /** A leader that lasts this many election timeouts unanswered has a quorum of others (thesis, section 6.2). */
 const PROOF_ELECTIONS = 2;
+/** Voters that can elect a leader have done so after this many election timeouts, even with a split vote. */
+const LEADERLESS_ELECTIONS = 6;
 
 /**
  * The rules for a replica whose folder may be an old copy. It may have forgotten votes and acknowledged entries
@@ -52,8 +55,17 @@ export class CopiedReplica {
 
   /** Whether it is a voter whose leader brings it up to date, or may be about to be heard. */
   get isCatchingUp(): boolean {
-    const { raw, ticks } = this.#group;
-    return raw.isVoter(raw.id) && (this.hearsLeader || ticks < PROOF_ELECTIONS * this.#timing.electionTicks);
+    const { raw, ticks, isReplaying } = this.#group;
+    const leaderlessTicks = ticks - Math.max(0, this.#leader.lastTick);
+    // Until the log is replayed, the configuration may be an earlier one.
+    return (isReplaying || raw.isVoter(raw.id)) && leaderlessTicks < LEADERLESS_ELECTIONS * this.#timing.electionTicks;
+  }
+
+  /** Whether its group lacks this node, as far as its log says. No leader will then bring it up to date. */
+  get isLeftOver(): boolean {
+    const { raw, isReplaying } = this.#group;
+    const { voters, votersOutgoing, learners } = raw.configuration;
+    return !isReplaying && !this.hearsLeader && ![...voters, ...votersOutgoing, ...learners].includes(raw.id);
   }
 
   /** Whether the core must not get this message. */

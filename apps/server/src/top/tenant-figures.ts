@@ -1,4 +1,11 @@
-import { callerOf, type FlotillaClient, groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/internal';
+import {
+  callerOf,
+  callToolAt,
+  type FlotillaClient,
+  groupsOf,
+  type GroupSummary,
+  type NodeAnswer,
+} from '@flotilla/client/internal';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { withoutRemoved } from '@flotilla/node/internal/health';
 import type { TopTenantReport, TopTenantsQuestion } from '@flotilla/protocol/internal';
@@ -34,7 +41,10 @@ export async function tenantFigures(
       try {
         if (!status.reachable) throw status.error;
         const options = { timeoutMs: question.intervalMs + timeoutMs };
-        reports.set(status.report.id, await callerOf(admin).callAt(status.endpoint, 'topTenants', question, options));
+        reports.set(
+          status.report.id,
+          await callToolAt(callerOf(admin), status.endpoint, 'topTenants', question, options),
+        );
       } catch (error) {
         failures.set(status.endpoint, toFlotillaError(error));
       }

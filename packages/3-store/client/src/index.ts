@@ -45,6 +45,7 @@ export type { KeyspaceInfo, Keyspaces } from './keyspace/keyspace-api.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export { lazyStore } from './live/lazy-store.js';
 export type { FollowOptions, Live, LiveSnapshot, LiveStore } from './live/live-api.js';
+export { type SendInput, type Submission, submission, type SubmissionSnapshot } from './live/submission.js';
 export type { FollowKeysOptions, LiveView } from './live/live-pairs.js';
 export type {
   Contender,

@@ -1,4 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
+export { callToolAt } from './admin/admin-caller.js';
 export { callerOf, FlotillaAdmin } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES, DEFAULT_CLIENT_LIMITS } from './client-options.js';
@@ -10,7 +11,7 @@ export { whenIndexed } from './json-lines/indexed-import.js';
 export { scanWithTtl } from './json-lines/export-lines.js';
 export { bytesOf } from './data/arguments.js';
 export type { Caller } from './data/call.js';
-export { keyDestination } from './data/destination.js';
+export { destinationOf, keyDestination } from './data/destination.js';
 export type { SessionClaim } from './data/principal.js';
 export { type BasicCalls, basicCallsIn, coreOf } from './core/basic-client.js';
 export { connectBasicClient } from './core/connect-services.js';

@@ -2,7 +2,7 @@ import { unreachable } from '@flotilla/errors/internal';
 import { expect, test, vi } from 'vitest';
 import { type KeyValuePair, lazyStore, type LiveSnapshot, type LiveStore } from '../src/index.js';
 import { sharedStore } from '../src/live/shared-store.js';
-import { loopOver, start } from './lock-cluster.js';
+import { clientProcess, loopOver, outcomeOf, start } from './lock-cluster.js';
 
 type Pairs = ReadonlyMap<string, KeyValuePair>;
 
@@ -43,6 +43,46 @@ test('a store keeps its value through an outage, and says whether it is connecte
   expect(shown(store.getServerSnapshot())).toBe('- offline');
 });
 
+test.for(['crash', 'freeze'])('a quiet store says when it last heard from servers that then %s', async (fault) => {
+  const cluster = await start(4);
+  const { client, runtime } = await clientProcess(cluster, 'page');
+  const store = lazyStore(() => client.follow({ prefix: '' }));
+  const ageMs = (): number => runtime.wallClock() - store.getSnapshot().heardAtMs!;
+  const { seen } = shownBy(store);
+  expect(store.getSnapshot().heardAtMs).toBeUndefined();
+  await cluster.virtual.advance(1_000);
+  const changes = seen.length;
+  await cluster.virtual.advance(60_000);
+  expect([ageMs() < 5_000, seen.length]).toEqual([true, changes]);
+  await cluster.virtual.advance(60_000);
+  for (const node of cluster.all) {
+    if (fault === 'crash') node.crash('none');
+    else node.runtime.pause({ clock: 'stands-still' });
+  }
+  await cluster.virtual.advance(60_000);
+  expect(store.getSnapshot().connected).toBe(false);
+  expect(ageMs()).toSatisfy((ms: number) => ms >= 60_000 && ms < 65_000);
+});
+
+test('a loop over snapshots goes on through an outage, and ends with its signal or with the client', async () => {
+  const cluster = await start(5);
+  const db = await cluster.connect();
+  const [store, stop] = [db.follow({ prefix: '' }), new AbortController()];
+  const loops = [store.snapshots({ signal: stop.signal }), store.snapshots(), lazyStore(() => store).snapshots()];
+  const seen = loops.map((loop) => outcomeOf(Array.fromAsync(loop, shown)));
+  await cluster.virtual.advance(1_000);
+  stop.abort();
+  for (const node of cluster.all) node.crash('none');
+  await cluster.virtual.advance(15_000);
+  for (const name of ['n1', 'n2', 'n3']) await cluster.node(name).start();
+  await cluster.settle(db.put('a', ''));
+  await cluster.virtual.advance(15_000);
+  await cluster.settle(db.close());
+  await cluster.virtual.advance(1);
+  expect(seen.map(({ value }) => value?.at(-1))).toEqual([' connected', 'a offline', 'a offline']);
+  expect(seen[1]?.value).toEqual(expect.arrayContaining([' offline', 'a connected']));
+});
+
 test('a store watches from its first subscriber to its last, and starts again', async () => {
   const cluster = await start(3);
   const db = await cluster.connect();
@@ -79,7 +119,10 @@ test('a store ends without an error at an abort or a close, and with one if its 
 });
 
 test('a lazy store opens for its first subscriber, and again after Unreachable', async () => {
-  const inner = sharedStore<Pairs>(async (publish) => publish({ value: new Map(), connected: true }));
+  const inner = sharedStore<Pairs>(
+    async (publish) => publish({ value: new Map(), connected: true }),
+    () => 0,
+  );
   const open = vi.fn(async () => inner).mockRejectedValueOnce(unreachable('ws://a', 'nobody there'));
   const store = lazyStore(open);
   shownBy(store).unsubscribe();

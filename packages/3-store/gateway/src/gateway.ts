@@ -1,6 +1,6 @@
 import { type CallOptions, coreOf, type FlotillaClient } from '@flotilla/client/internal';
 import { accessOf } from '@flotilla/cluster/internal';
-import { callsOnce } from '@flotilla/idempotency/internal';
+import { keyedRequests } from '@flotilla/idempotency/internal';
 import { tokenVerifier } from '@flotilla/tokens/internal';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import { OwnClient, type OwnClientOptions } from './own-client.js';
@@ -33,7 +33,7 @@ export function startGateway(options: GatewayOptions): Gateway {
     tokens: tokenVerifier(() => accessOf(options.node), options.runtime),
     keyspace: async (name, create) => coreOf(await own.get()).services.named.entry(name, create),
     log: (refusal) => options.log?.('access.refused', { ...refusal }),
-    callOnce: callsOnce(() => own.get()),
+    once: keyedRequests(() => own.get()),
     relay,
   });
   const stop = (): Promise<void> => {

@@ -22,9 +22,13 @@ export class HomeGroups {
 
   /** The group of some keys; group 1 if they lie in all groups. */
   ofKeys(keyspace: number, keys: KeySelector): number {
-    const vshard = vshardOfRange(rangeOf(keys));
-    const owner = vshard === undefined ? undefined : this.#view.groupOf(vshard);
-    return this.#view.groupOfKeyspace(keyspace) ?? owner ?? DIRECTORY_GROUP;
+    return this.ofVShard(keyspace, vshardOfRange(rangeOf(keys)));
+  }
+
+  /** @param vshard Counts only in the keyspace that is spread over all groups */
+  ofVShard(keyspace: number, vshard: number | undefined): number {
+    const pinned = this.#view.groupOfKeyspace(keyspace);
+    return pinned ?? (vshard === undefined ? undefined : this.#view.groupOf(vshard)) ?? DIRECTORY_GROUP;
   }
 
   /**

@@ -1,5 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { callsOnce } from './call-once.js';
+export { keyedRequests } from './keyed-requests.js';
 export { digestOf, digestOfCall } from './digests.js';
 export { IdempotencyKeys } from './idempotency-keys.js';
 export { KeyedRequest } from './keyed-request.js';

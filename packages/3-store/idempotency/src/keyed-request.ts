@@ -90,12 +90,17 @@ export class KeyedRequest {
    *
    * The session keeps a refusal like any result. If it may pass, the record therefore tells repeats to use the next
    * number. At a full quota that note may fail, so a repeat that can write it tries once more.
+   *
+   * @param isConflict Whether a result has changed nothing, and the next request with this key should run anew
    */
-  async inSession<T>(run: (claim: SessionClaim) => Promise<T>): Promise<T> {
+  async inSession<T>(run: (claim: SessionClaim) => Promise<T>, isConflict?: (result: T) => boolean): Promise<T> {
     for (let mayTryAgain = this.record !== undefined; ; mayTryAgain = false) {
       const attempt: Attempt = { sequence: 0, isCall: false, isAnswered: false };
       try {
-        return await run(this.#claimFor(attempt));
+        const result = await run(this.#claimFor(attempt));
+        if (isConflict?.(result) === true && this.record !== undefined)
+          await this.#noteRefusal(this.record, attempt.sequence);
+        return result;
       } catch (error) {
         if (!isFlotillaError(error) || this.record === undefined) throw error;
         if (attempt.isAnswered && mayPass(error, attempt)) {

@@ -9,7 +9,7 @@ export { type AccessSources, EndpointAccess } from './access/endpoint-access.js'
 export { RequestGate } from './access/request-gate.js';
 export type { TokenGate } from './access/token-gate.js';
 export { onlyReads } from './access/authorize.js';
-export type { CallOnce } from './endpoint/request-lane.js';
+export type { KeyedRequests } from './endpoint/request-lane.js';
 
 // Running typed machines in its stores.
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';

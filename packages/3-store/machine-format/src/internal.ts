@@ -72,6 +72,7 @@ export {
   isReturned,
   isThrown,
   returned,
+  isThrownByCommand,
   settle,
   threw,
   throwIfRefused,

@@ -1,6 +1,6 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
-import { check, FLAG as BOOLEAN, invalidArgument, isRecord, LIST, POSITIVE, WHOLE } from '@flotilla/errors/internal';
+import { check, FLAG as BOOLEAN, isRecord, LIST, POSITIVE, WHOLE } from '@flotilla/errors/internal';
 import { CORDON_DURATION, isSpiffeId } from '@flotilla/routing/internal';
 import type { GroupAtMoment } from './moment.js';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
@@ -18,42 +18,21 @@ export interface Field<T> {
 const PINS_MAX = 64;
 
 /** A node, a group, a vShard or a count. */
-export const ID: Field<number> = {
-  rule: WHOLE,
-  read: (value, name) => (WHOLE.holds(value) ? (value as number) : refuse(name, 'must be an integer ≥ 0')),
-};
+export const ID: Field<number> = checked(WHOLE);
 
-export const IDS: Field<readonly number[]> = {
-  rule: LIST,
-  read: (value, name) =>
-    Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, `must ${LIST.must}`),
-};
+export const IDS: Field<readonly number[]> = listOf((item, name) => ID.read(item, name));
 
-export const CORDON_MS: Field<number> = {
-  rule: CORDON_DURATION,
-  read: (value, name) =>
-    CORDON_DURATION.holds(value) ? (value as number) : refuse(name, `must ${CORDON_DURATION.must}`),
-};
+export const CORDON_MS: Field<number> = checked(CORDON_DURATION);
 
-export const GROUPS_AT_MOMENT: Field<readonly GroupAtMoment[]> = {
-  rule: LIST,
-  read: (value, name) =>
-    Array.isArray(value)
-      ? value.map((item: Partial<GroupAtMoment> | null) => ({
-          group: ID.read(item?.group, name),
-          revision: ID.read(item?.revision, name),
-          splits: ID.read(item?.splits, name),
-        }))
-      : refuse(name, `must ${LIST.must}`),
-};
+export const GROUPS_AT_MOMENT: Field<readonly GroupAtMoment[]> = /* @__PURE__ */ listOf((item, name) => {
+  const { group, revision, splits } = (item ?? {}) as Partial<GroupAtMoment>;
+  return { group: ID.read(group, name), revision: ID.read(revision, name), splits: ID.read(splits, name) };
+});
 
-export const PINS: Field<readonly string[]> = {
-  rule: LIST,
-  read: (value, name) =>
-    Array.isArray(value) && value.length <= PINS_MAX && value.every(isPin)
-      ? value
-      : refuse(name, 'must be a list of SHA-256 hashes in 64 lower-case hexadecimal digits, or of exact SPIFFE ids'),
-};
+export const PINS: Field<readonly string[]> = checked({
+  must: 'be a list of SHA-256 hashes in 64 lower-case hexadecimal digits, or of exact SPIFFE ids',
+  holds: (value) => Array.isArray(value) && value.length <= PINS_MAX && value.every(isPin),
+});
 
 /** Only `read` checks it, since the error of a rule would quote a private key. */
 export const PUBLIC_KEY: Field<PublicTokenKey> = {
@@ -85,12 +64,18 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
   return { rule: field.rule, isOptional: true, read };
 }
 
-function isPin(value: unknown): boolean {
-  return isSpiffeId(value) || (typeof value === 'string' && /^[0-9a-f]{64}$/.test(value));
+function listOf<T>(readItem: (item: unknown, name: string) => T): Field<readonly T[]> {
+  return {
+    rule: LIST,
+    read: (value, name) =>
+      checked<unknown[]>(LIST)
+        .read(value, name)
+        .map((item) => readItem(item, name)),
+  };
 }
 
-function refuse(name: string, reason: string): never {
-  throw invalidArgument(name, reason, { message: `${name} ${reason}` });
+function isPin(value: unknown): boolean {
+  return isSpiffeId(value) || (typeof value === 'string' && /^[0-9a-f]{64}$/.test(value));
 }
 
 /**

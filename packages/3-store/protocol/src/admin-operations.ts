@@ -1,19 +1,6 @@
-import { oneOf, TEXT } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
-import {
-  checked,
-  CORDON_MS,
-  FLAG,
-  GROUPS_AT_MOMENT,
-  ID,
-  IDS,
-  optional,
-  PINS,
-  PUBLIC_KEY,
-  type Shape,
-  upTo,
-} from './admin-fields.js';
+import { checked, CORDON_MS, FLAG, ID, IDS, optional, PINS, PUBLIC_KEY, type Shape } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
 import type {
   AddedMemberReport,
@@ -27,15 +14,7 @@ import type {
   StoreReport,
   VshardReport,
 } from './admin-reports.js';
-import type { Moment } from './moment.js';
 import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
-import {
-  TENANT_SORTS,
-  TOP_TENANTS_INTERVAL_MS_MAX,
-  TOP_TENANTS_MAX,
-  type TopTenantReport,
-  type TopTenantsQuestion,
-} from './top-tenants.js';
 
 type Ids = readonly number[];
 
@@ -96,20 +75,6 @@ export class AdminOperations {
     result: [{ vshard: 'number', requests: 'number', keys: 'number', bytes: 'number' }],
   };
 
-  /** The busiest and the largest tenants of the asked node, in any order. */
-  readonly topTenants: Operation<TopTenantsQuestion, readonly TopTenantReport[]> = {
-    action: 'measuring tenants',
-    role: 'read-only',
-    effect: 'read',
-    args: {
-      sort: checked(oneOf(...TENANT_SORTS)),
-      limit: upTo(TOP_TENANTS_MAX),
-      intervalMs: upTo(TOP_TENANTS_INTERVAL_MS_MAX),
-      database: optional(checked<string>(TEXT)),
-    },
-    result: [{ database: 'text', group: 'number', bytes: 'number', calls: 'number', runMs: 'number' }],
-  };
-
   /** Nodes with their replicas, as the asked node knows them. */
   readonly membersList: Operation<object, readonly MemberReport[]> = {
     action: 'listing members',
@@ -131,7 +96,6 @@ export class AdminOperations {
   /** Reserves an id for a new node. */
   readonly membersAdd: Operation<{ nodeId?: number }, AddedMemberReport> = {
     action: 'adding a member',
-    role: 'admin',
     effect: 'once',
     args: { nodeId: optional(ID) },
     result: { nodeId: 'number', clusterId: 'text', seeds: 'list' },
@@ -142,7 +106,6 @@ export class AdminOperations {
   /** Drains and removes a node. Answered when it is removed. */
   readonly membersRemove: Operation<{ node: number }, void> = {
     action: 'removing a member',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID },
     decidedBy: group0,
@@ -153,7 +116,6 @@ export class AdminOperations {
   /** Replaces a node. Answered when the old one is removed. */
   readonly membersReplace: Operation<{ oldNode: number; newNode: number }, void> = {
     action: 'replacing a member',
-    role: 'admin',
     effect: 'idempotent',
     args: { oldNode: ID, newNode: ID },
     decidedBy: group0,
@@ -164,7 +126,6 @@ export class AdminOperations {
   /** Cancels the removal of a node that is still draining. */
   readonly membersKeep: Operation<{ node: number }, void> = {
     action: 'keeping a member',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID },
     decidedBy: group0,
@@ -173,7 +134,6 @@ export class AdminOperations {
   /** Keeps a server from leading. */
   readonly membersCordon: Operation<{ node: number }, void> = {
     action: 'cordoning a member',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID },
     decidedBy: group0,
@@ -182,7 +142,6 @@ export class AdminOperations {
   /** Lets a server lead again. */
   readonly membersUncordon: Operation<{ node: number }, void> = {
     action: 'uncordoning a member',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID },
     decidedBy: group0,
@@ -191,7 +150,6 @@ export class AdminOperations {
   /** A cordon that ends by itself. */
   readonly membersCordonFor: Operation<{ node: number; durationMs: number }, void> = {
     action: 'cordoning a member for a time',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID, durationMs: CORDON_MS },
     decidedBy: group0,
@@ -200,7 +158,6 @@ export class AdminOperations {
   /** Pins and unpins keys or SPIFFE ids of a node. The pin of a key is its SHA-256 in lower-case hex. */
   readonly membersPin: Operation<{ node: number; add: readonly string[]; remove: readonly string[] }, void> = {
     action: 'changing keys on record',
-    role: 'admin',
     effect: 'idempotent',
     args: { node: ID, add: PINS, remove: PINS },
     decidedBy: group0,
@@ -209,7 +166,6 @@ export class AdminOperations {
   /** Token keys and revoked subjects, as the asked node knows them. */
   readonly tokensList: Operation<object, TokensReport> = {
     action: 'listing token keys',
-    role: 'admin',
     effect: 'read',
     result: { keys: [{ id: 'text', addedAtMs: 'number' }], revoked: [{ subject: 'text', revokedAtMs: 'number' }] },
   };
@@ -217,7 +173,6 @@ export class AdminOperations {
   /** Accepts the tokens of a key. */
   readonly tokensAddKey: Operation<{ publicKey: PublicTokenKey }, void> = {
     action: 'adding a token key',
-    role: 'admin',
     effect: 'idempotent',
     args: { publicKey: PUBLIC_KEY },
     decidedBy: group0,
@@ -226,7 +181,6 @@ export class AdminOperations {
   /** Refuses the tokens of a key. An unknown id changes nothing. */
   readonly tokensRemoveKey: Operation<{ id: string }, void> = {
     action: 'removing a token key',
-    role: 'admin',
     effect: 'idempotent',
     args: { id: checked(TOKEN_KEY_NAME) },
     decidedBy: group0,
@@ -235,7 +189,6 @@ export class AdminOperations {
   /** Refuses the tokens of a subject that were issued until now. */
   readonly tokensRevoke: Operation<{ subject: string }, void> = {
     action: 'revoking a subject',
-    role: 'admin',
     effect: 'idempotent',
     args: { subject: checked(SUBJECT) },
     decidedBy: group0,
@@ -244,7 +197,6 @@ export class AdminOperations {
   /** The pins of the revoked keys of certificates, as the asked node knows them. */
   readonly certificatesList: Operation<object, { revoked: readonly string[] }> = {
     action: 'listing revoked certificates',
-    role: 'admin',
     effect: 'read',
     result: { revoked: 'list' },
   };
@@ -252,44 +204,8 @@ export class AdminOperations {
   /** Refuses all certificates with these keys or SPIFFE ids, for good. */
   readonly certificatesRevoke: Operation<{ pins: readonly string[] }, void> = {
     action: 'revoking certificates',
-    role: 'admin',
     effect: 'idempotent',
     args: { pins: PINS },
-    decidedBy: group0,
-  };
-
-  /**
-   * All token keys and revocations for a backup, in group 0's encoding and hexadecimal. Of the answers of two nodes,
-   * the one with the higher version is newer.
-   */
-  readonly accessExport: Operation<object, { version: number; state: string }> = {
-    action: 'reading token keys and revocations',
-    role: 'read-only',
-    effect: 'read',
-    result: { version: 'number', state: 'text' },
-  };
-
-  /** Makes one attempt to find a moment of all groups, which the servers then keep. */
-  readonly backupBegin: Operation<object, Moment> = {
-    action: 'beginning a backup',
-    role: 'read-only',
-    effect: 'read',
-    result: { id: 'number', groups: [{ group: 'number', revision: 'number', splits: 'number' }], vshards: 'list' },
-  };
-
-  /** Keeps these groups of a moment for another while, and releases its others. */
-  readonly backupKeep: Operation<Pick<Moment, 'id' | 'groups'>, void> = {
-    action: 'continuing a backup',
-    role: 'read-only',
-    effect: 'read',
-    args: { id: ID, groups: GROUPS_AT_MOMENT },
-  };
-
-  /** Records that a backup is complete, for the metric. */
-  readonly backupRecord: Operation<object, void> = {
-    action: 'recording a backup',
-    role: 'read-only',
-    effect: 'idempotent',
     decidedBy: group0,
   };
 
@@ -302,26 +218,15 @@ export class AdminOperations {
     isSlow: true,
   };
 
-  /** Has the asked member take a point. It refuses with NotReady if it does not become the writer at once. */
-  readonly backupWrite: Operation<object, PointAnswer> = {
-    action: 'writing a point of the backups',
-    role: 'read-only',
-    effect: 'idempotent',
-    result: {},
-    isSlow: true,
-  };
-
   /** Records that the automatic backups have ended on purpose. */
   readonly backupOff: Operation<object, void> = {
     action: 'turning backups off',
-    role: 'admin',
     effect: 'idempotent',
   };
 
   /** Transfers a group's leadership to one of its voters. Answered when that one leads. */
   readonly transfer: Operation<{ group: number; to: number }, void> = {
     action: 'transferring leadership',
-    role: 'admin',
     effect: 'idempotent',
     args: { group: ID, to: ID },
     decidedBy: ({ group }) => group,
@@ -330,7 +235,6 @@ export class AdminOperations {
   /** Runs a sweep of the rebalancer. Answered when the moves are decided. */
   readonly rebalance: Operation<object, RebalanceReport, { dryRun: boolean }> = {
     action: 'rebalancing',
-    role: 'admin',
     effect: 'idempotent',
     options: { dryRun: FLAG },
     result: SWEEP,
@@ -349,14 +253,12 @@ export class AdminOperations {
   /** Keeps the rebalancer from starting moves and splits. */
   readonly pauseMoves: Operation<object, void> = {
     action: 'pausing moves',
-    role: 'admin',
     effect: 'idempotent',
     decidedBy: group0,
   };
 
   readonly resumeMoves: Operation<object, void> = {
     action: 'resuming moves',
-    role: 'admin',
     effect: 'idempotent',
     decidedBy: group0,
   };
@@ -364,7 +266,6 @@ export class AdminOperations {
   /** Removes deleted data from all disks. */
   readonly erase: Operation<object, ErasureReport> = {
     action: 'erasing deleted data',
-    role: 'admin',
     effect: 'idempotent',
     result: { missed: [{ node: 'number', groups: 'list', reason: 'text' }] },
     isDestructive: true,
@@ -374,7 +275,6 @@ export class AdminOperations {
   /** Splits vShards off into a new group, by default half of them. Answered when the split has ended. */
   readonly split: Operation<{ group: number }, SplitReport, { vshards?: Ids }> = {
     action: 'splitting a group',
-    role: 'admin',
     effect: 'once',
     args: { group: ID },
     options: { vshards: optional(IDS) },
@@ -386,7 +286,6 @@ export class AdminOperations {
   /** Gives a named keyspace a group of its own, unless it has one. Answered when that serves. */
   readonly isolateKeyspace: Operation<{ keyspace: number }, { readonly group: number }> = {
     action: 'giving a keyspace its own group',
-    role: 'admin',
     effect: 'idempotent',
     args: { keyspace: ID },
     result: { group: 'number' },
@@ -397,7 +296,6 @@ export class AdminOperations {
   /** Gives a vShard its own group with a replica on a node. Answered when it is there. */
   readonly migrate: Operation<{ vshard: number; node: number }, MigrationReport> = {
     action: 'migrating a vShard',
-    role: 'admin',
     effect: 'idempotent',
     args: { vshard: ID, node: ID },
     result: { group: 'number', voters: 'list' },
@@ -408,7 +306,6 @@ export class AdminOperations {
   /** Answered when the factor is set, or with `wait` when all groups have followed. */
   readonly setReplicationFactor: Operation<{ factor: number }, void, { wait: boolean }> = {
     action: 'changing the replication factor',
-    role: 'admin',
     effect: 'idempotent',
     args: { factor: ID },
     options: { wait: FLAG },
@@ -427,7 +324,6 @@ export class AdminOperations {
   > = {
     action: 'repairing',
     dryRunAction: 'planning a repair',
-    role: 'admin',
     effect: 'once',
     options: { dryRun: FLAG, startLostGroupsEmpty: FLAG, groups: optional(IDS), lostNodes: optional(IDS) },
     result: { lostNodes: 'list', groups: [{ group: 'number', node: 'number', source: 'text' }] },

@@ -1,14 +1,22 @@
 import { malformedFrame, unknownOperation } from '@flotilla/errors/internal';
 import type { Operation } from './admin-row.js';
 import { AdminOperations } from './admin-operations.js';
+import { ToolOperations } from './tool-operations.js';
 
-const OPERATIONS = new AdminOperations();
+type AllOperations = AdminOperations & ToolOperations;
 
-export type OperationName = keyof AdminOperations;
+const CLIENT_OPERATIONS = new AdminOperations();
+const OPERATIONS: AllOperations = /* @__PURE__ */ Object.assign(
+  /* @__PURE__ */ new ToolOperations(),
+  CLIENT_OPERATIONS,
+);
+
+export type OperationName = keyof AllOperations;
+export type ClientOperationName = keyof AdminOperations;
 
 /** The types in an operation's row. */
 export type TypesOf<Name extends OperationName> =
-  AdminOperations[Name] extends Operation<infer Args, infer Result, infer Options>
+  AllOperations[Name] extends Operation<infer Args, infer Result, infer Options>
     ? { args: Args; result: Result; options: Options }
     : never;
 
@@ -25,6 +33,10 @@ export function operationOf(name: OperationName): AnyOperation {
   return OPERATIONS[name] as AnyOperation;
 }
 
+export function clientOperationOf(name: ClientOperationName): AnyOperation {
+  return CLIENT_OPERATIONS[name] as AnyOperation;
+}
+
 /**
  * Takes the fields of a request's operation from an object, and checks each. Other fields are dropped.
  *
@@ -38,12 +50,15 @@ export function readAdminRequest(value: unknown): AdminRequest {
     // Clients recognise a server that is too old by these words.
     throw unknownOperation(op);
   }
-  return adminRequestOf(op as OperationName, given);
+  return adminRequestOf(op as OperationName, operationOf(op as OperationName), given);
 }
 
 /** Like `readAdminRequest`, for a known operation. @throws {FlotillaError} InvalidArgument */
-export function adminRequestOf(op: OperationName, given: Readonly<Record<string, unknown>>): AdminRequest {
-  const { args, options } = operationOf(op);
+export function adminRequestOf(
+  op: OperationName,
+  { args, options }: AnyOperation,
+  given: Readonly<Record<string, unknown>>,
+): AdminRequest {
   const request: Record<string, unknown> = { op };
   for (const [name, field] of Object.entries({ ...args, ...options })) {
     const read = field.read(given[name], name);

@@ -4,8 +4,8 @@ import type { Field, Shape } from './admin-fields.js';
 export interface Operation<Args, Result, Options = object> {
   /** Names the operation in the client's errors. */
   readonly action: string;
-  /** The lowest role of a certificate that may call it. No token may. */
-  readonly role: 'read-only' | 'admin';
+  /** The lowest role of a certificate that may call it (default: `admin`). No token may. */
+  readonly role?: 'read-only';
   /** Only an operation that is `read` or `idempotent` is sent again after an attempt with an unknown outcome. */
   readonly effect: 'read' | 'idempotent' | 'once';
   readonly args?: Fields<Args>;

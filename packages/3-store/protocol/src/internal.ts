@@ -6,6 +6,8 @@ export {
   type AnyOperation,
   type FieldsOf,
   type OperationName,
+  type ClientOperationName,
+  clientOperationOf,
   operationOf,
   readAdminRequest,
   type TypesOf,
@@ -260,7 +262,15 @@ export {
 } from './index-keys.js';
 export { encodeParts, END as VALUE_END, type IndexBounds } from './index-values.js';
 export { STATE_CALL } from './call-batch.js';
-export { encodeCallOnceRequest, IDEMPOTENCY_KEY_PATTERN, type KeyedCall } from './request-lane.js';
+export { encodeCallOnceRequest, type KeyedCall } from './request-lane.js';
+export {
+  decodeKeyedAnswer,
+  encodeKeyedAnswer,
+  encodeKeyedWrite,
+  IDEMPOTENCY_KEY_PATTERN,
+  type KeyedAnswer,
+  type KeyedWrite,
+} from './keyed-write.js';
 export { PACKED_PAGES, TENANT_BLOCK, type TenantBlock } from './backup-format.js';
 export { contentsOfBackup } from './migrations/backup-versions.js';
 export { type BackupTenants, TenantTally } from './backup-summary.js';

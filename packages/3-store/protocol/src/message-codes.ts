@@ -44,6 +44,7 @@ export const ANSWER_ERROR = 1;
  * `KeyspaceEntry` or null.
  *
  * `callOnce` has an idempotency key, the key of an instance's head, and a batch of one command. It gets the outcome.
+ * `writeOnce` has an idempotency key, a flag for a step of `update`, and a command. It gets the group and the answer.
  *
  * `relay` has an export request behind it, which a server without a replica forwards. `mapChanges` has a
  * `MapSummary`, and gets the input of `applyMapChanges`.
@@ -57,8 +58,9 @@ export const REQUEST_TOKEN = 6;
 export const REQUEST_VERIFY = 7;
 export const REQUEST_KEYSPACE = 8;
 export const REQUEST_RELAY = 9;
-export const REQUEST_CALL_ONCE = 12;
 export const REQUEST_MAP_CHANGES = 10;
+export const REQUEST_CALL_ONCE = 12;
+export const REQUEST_WRITE_ONCE = 13;
 
 export const REPLY_OK = 0;
 export const REPLY_ERROR = 1;

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, SHARED_BYTES } from '@flotilla/bytes/internal';
+import { ByteReader, ByteWriter } from '@flotilla/bytes/internal';
 import type { FrameKind } from '@flotilla/wire/internal';
 import { malformedAsFrame } from './command-codec.js';
 
@@ -18,7 +18,7 @@ const IN_GROUP = 32;
 /** By its number, so that pages do not download the kinds of frames between servers. */
 const OPAQUE: typeof FrameKind.Opaque = 4;
 
-const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(OPAQUE, CLIENT_FRAME_VERSION);
+export const FRAME_HEADER: Uint8Array = /* @__PURE__ */ Uint8Array.of(OPAQUE, CLIENT_FRAME_VERSION);
 
 /** Collects the messages of one direction in frames. `take` returns the frame and starts the next. */
 export class FrameWriter {
@@ -37,16 +37,6 @@ export class FrameWriter {
     if (this.writer.length === 0) return undefined;
     this.#lastLength = this.writer.length;
     return this.writer.cut();
-  }
-
-  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
-  takeLast(offset: number): Uint8Array | undefined {
-    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
-    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
-    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
-    frame.set(FRAME_HEADER);
-    this.writer.truncate(offset);
-    return frame;
   }
 
   /** Begins a frame, unless one is begun. A frame that stays without messages is a heartbeat. */

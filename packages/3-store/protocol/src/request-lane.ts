@@ -1,4 +1,4 @@
-import { blob, decode, encode, flag, refine, struct, utf8, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { blob, decode, encode, flag, struct, utf8, utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, limitExceeded, malformedFrame } from '@flotilla/errors/internal';
 import { type AdminRequest, readAdminRequest } from './admin-request.js';
 import { tagged } from './answer-codec.js';
@@ -6,6 +6,7 @@ import { ANY_VERSION, type Call, decodeBatch, encodeBatch } from './call-batch.j
 import type { ClusterMap } from './cluster-map.js';
 import { unreadable } from './command-codec.js';
 import { EXPORT_REQUEST, type PartRequest } from './group-export.js';
+import { checkIdempotencyKey, decodeKeyedWrite, type KeyedWrite } from './keyed-write.js';
 import { KEY_BYTES_MAX, REQUEST_BYTES_MAX } from './limits.js';
 import { MAP_SUMMARY, type MapSummary, summaryOfMap } from './map-changes.js';
 import * as Code from './message-codes.js';
@@ -17,11 +18,8 @@ export const TOKEN_BYTES_MAX = 8_000;
 const TOKEN = utf8(TOKEN_BYTES_MAX);
 const KEYSPACE_REQUEST = struct({ create: flag, name: utf8(KEY_BYTES_MAX) });
 
-export const IDEMPOTENCY_KEY_PATTERN: RegExp = /^[ -~]{1,255}$/;
 const CALL_ONCE = /* @__PURE__ */ struct({
-  idempotencyKey: /* @__PURE__ */ refine(/* @__PURE__ */ utf8(), (key) =>
-    IDEMPOTENCY_KEY_PATTERN.test(key) ? undefined : 'not an idempotency key',
-  ),
+  idempotencyKey: /* @__PURE__ */ utf8(),
   headKey: /* @__PURE__ */ utf8(KEY_BYTES_MAX),
   batch: /* @__PURE__ */ blob(REQUEST_BYTES_MAX),
 });
@@ -49,6 +47,7 @@ export type LaneRequest =
   | { readonly kind: 'verify'; readonly token: string }
   | { readonly kind: 'keyspace'; readonly name: string; readonly create: boolean }
   | ({ readonly kind: 'callOnce' } & KeyedCall)
+  | ({ readonly kind: 'writeOnce' } & KeyedWrite)
   | { readonly kind: 'admin'; readonly request: AdminRequest }
   | { readonly kind: 'export'; readonly request: PartRequest };
 
@@ -130,9 +129,11 @@ export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   }
   if (bytes[0] === Code.REQUEST_CALL_ONCE) {
     const { batch, ...names } = decode(CALL_ONCE, bytes.subarray(1), unreadable('call with an idempotency key'));
+    checkIdempotencyKey(names.idempotencyKey);
     const { calls, version } = decodeBatch(batch);
     return { kind: 'callOnce', ...names, call: calls[0] as Call, ...(version !== ANY_VERSION && { release: version }) };
   }
+  if (bytes[0] === Code.REQUEST_WRITE_ONCE) return { kind: 'writeOnce', ...decodeKeyedWrite(bytes.subarray(1)) };
   if (bytes[0] !== Code.REQUEST_ADMIN) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {
     const message = `request too large: ${bytes.length} bytes, limit ${ADMIN_REQUEST_BYTES_MAX}`;

@@ -1,17 +1,28 @@
 import { type ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import { SHARED_BYTES } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors/internal';
 import { AnswerKind, tagged, writeAnswer } from './answer-codec.js';
 import { malformedAsFrame } from './command-codec.js';
 import type { CommandAnswer } from './operation.js';
 import { readWatchEvent, WATCH_EVENT_BYTES_MIN, type WatchEvent } from './watch-event.js';
 import type { ServerMessage, WatchEventsMessage } from './messages.js';
-import { FrameWriter, readFrame, readMessage } from './message-frame.js';
+import { FRAME_HEADER, FrameWriter, readFrame, readMessage } from './message-frame.js';
 import * as Code from './message-codes.js';
 
 /** One for all connections, or each would keep an array as long as its longest answer. */
 const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
 
 export class ServerFrameWriter extends FrameWriter {
+  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
+  takeLast(offset: number): Uint8Array | undefined {
+    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
+    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
+    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
+    frame.set(FRAME_HEADER);
+    this.writer.truncate(offset);
+    return frame;
+  }
+
   /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
     this.begin(Code.SERVER_ANSWER, id);

@@ -1,7 +1,7 @@
 import type { BasicCalls } from '@flotilla/client/internal';
 import { type ClusterNode, type ClusterNodeConfig, markSharedDisk } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { callsOnce } from '@flotilla/idempotency/internal';
+import { keyedRequests } from '@flotilla/idempotency/internal';
 import { type KvNode, startKvNode } from '@flotilla/kv/endpoint';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import { type AnyMachine, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
@@ -81,7 +81,7 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
     },
   });
   const { node } = replica;
-  if (options.client !== undefined) internalsOf(replica.endpoint).attach({ callOnce: callsOnce(options.client) });
+  if (options.client !== undefined) internalsOf(replica.endpoint).attach({ once: keyedRequests(options.client) });
   const checkHealth = (): void => {
     if (node.lifecycle.phase === 'failed') node.whenReady().catch(failure.resolve);
   };

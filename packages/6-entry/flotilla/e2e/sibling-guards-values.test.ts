@@ -211,16 +211,15 @@ test('a write honours an idempotencyKey, or refuses it', async () => {
   const { client, member } = scene;
   const once = { idempotencyKey: 'payment 7' } as object;
   await expectRefused([
-    () => client.put('k', '', once),
-    () => client.add('k', 1, once),
-    () => client.update('k', () => '', once),
-    () => client.delete('k', once),
-    () => client.txn({ success: [op.add('k', 1)] }, once),
+    () => client.delete({ prefix: 'k' }, once),
+    () => client.importLines([], once),
     () => client.machine('cart').remove('a', once),
     () => member.node.call('k', Uint8Array.of(1), once),
     () => member.node.proposeToGroup(1, Uint8Array.of(1), once),
   ]);
-  await client.put('k', '', { idempotencyKey: undefined } as object);
+  await client.put('k', '', { idempotencyKey: undefined });
+  const add = () => client.add('paid', 1, { idempotencyKey: 'payment 8' });
+  expect([await add(), await add()]).toEqual([1, 1]);
   await using inMemory = await sqliteInMemory(shopCode);
   for (const all of [inMemory, member.machine('shop')]) {
     for (let repeat = 0; repeat < 2; repeat++) await all.of('once', once).add('paid');

@@ -12,6 +12,10 @@ export {
   type Live,
   type LiveSnapshot,
   type LiveStore,
+  type SendInput,
+  type Submission,
+  submission,
+  type SubmissionSnapshot,
 } from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
 export * from '@flotilla/machine';

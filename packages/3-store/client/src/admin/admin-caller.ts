@@ -15,6 +15,8 @@ import {
   adminRequestOf,
   type AnyOperation,
   checkShape,
+  type ClientOperationName,
+  clientOperationOf,
   decodeJsonReply,
   encodeAdminRequest,
   type MemberReport,
@@ -99,37 +101,59 @@ export class AdminCaller {
   }
 
   /** Calls an operation on the first node that answers. */
-  async call<Name extends OperationName>(op: Name, args: ArgsOf<Name>, options?: OptionsOf<Name>): ResultOf<Name> {
-    return this.#sendToAny(this.#newCall(op, args, options)) as ResultOf<Name>;
+  async call<Name extends ClientOperationName>(
+    op: Name,
+    args: ArgsOf<Name>,
+    options?: OptionsOf<Name>,
+  ): ResultOf<Name> {
+    return this.#sendToAny(this.#newCall(op, clientOperationOf(op), args, options)) as ResultOf<Name>;
   }
 
   /** Calls an operation on one node, once. */
-  async callAt<Name extends OperationName>(
+  callAt<Name extends ClientOperationName>(
     endpoint: string,
     op: Name,
     args: ArgsOf<Name>,
     options?: OptionsOf<Name>,
   ): ResultOf<Name> {
-    const call = this.#newCall(op, args, options);
+    return this.callRowAt(endpoint, op, clientOperationOf(op), args, options) as ResultOf<Name>;
+  }
+
+  /** `callAt`, for any row. */
+  async callRowAt(
+    endpoint: string,
+    op: OperationName,
+    row: AnyOperation,
+    args: Readonly<Record<string, unknown>>,
+    options: CallOptions | undefined,
+  ): Promise<unknown> {
+    const call = this.#newCall(op, row, args, options);
     check('endpoint', endpoint, TEXT);
     const link = this.parts.links.at(endpoint);
     link.forgetFailure();
-    return this.#withDeadline(call, (signal) => exchange(link, call, signal)) as ResultOf<Name>;
+    return this.#withDeadline(call, (signal) => exchange(link, call, signal));
   }
 
   /** Calls `membersList`, and keeps the members' addresses for later calls. @param except A node not to ask */
   async listMembers(options: CallOptions | undefined, except?: string): Promise<readonly MemberReport[]> {
-    const members = (await this.#sendToAny(this.#newCall('membersList', {}, options), except)) as MemberReport[];
+    const members = (await this.#sendToAny(
+      this.#newCall('membersList', clientOperationOf('membersList'), {}, options),
+      except,
+    )) as MemberReport[];
     this.#listed = members.filter(({ state }) => state !== 'decommissioned').flatMap(({ addresses }) => addresses);
     return members;
   }
 
   /** @throws {FlotillaError} InvalidArgument */
-  #newCall(op: OperationName, args: Readonly<Record<string, unknown>>, options: CallOptions = {}): Call {
-    const row = operationOf(op);
+  #newCall(
+    op: OperationName,
+    row: AnyOperation,
+    args: Readonly<Record<string, unknown>>,
+    options: CallOptions = {},
+  ): Call {
     const given = record('options', options);
     checkArguments(op, row, args, given);
-    const request = adminRequestOf(op, { ...pick(args, row.args), ...pick(given, row.options) });
+    const request = adminRequestOf(op, row, { ...pick(args, row.args), ...pick(given, row.options) });
     const isRead = row.dryRunAction !== undefined && given['dryRun'] === true;
     const operation: AnyOperation = isRead ? { ...row, action: row.dryRunAction, effect: 'read' } : row;
     const { signal, timeoutMs = row.isSlow && !isRead ? SLOW_TIMEOUT_MS : this.parts.requestTimeoutMs } = options;
@@ -279,4 +303,15 @@ function afterUncertain(refusal: FlotillaError, { uncertain }: Call): FlotillaEr
 
 function outcomeOf({ isInFlight, uncertain }: Call): Outcome {
   return isInFlight === true || uncertain !== undefined ? 'unknown' : 'definite';
+}
+
+/** Calls an operation of `ToolOperations` on one node, once. */
+export function callToolAt<Name extends Exclude<OperationName, ClientOperationName>>(
+  caller: AdminCaller,
+  endpoint: string,
+  op: Name,
+  args: ArgsOf<Name>,
+  options?: OptionsOf<Name>,
+): ResultOf<Name> {
+  return caller.callRowAt(endpoint, op, operationOf(op), args, options) as ResultOf<Name>;
 }

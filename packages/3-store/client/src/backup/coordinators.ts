@@ -2,7 +2,7 @@ import { type FlotillaError, isFlotillaError, notReady, toFlotillaError } from '
 import type { GroupAtMoment, Moment } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import type { NodeAnswer } from '../admin/admin-api.js';
-import type { AdminCaller } from '../admin/admin-caller.js';
+import { type AdminCaller, callToolAt } from '../admin/admin-caller.js';
 import { callerOf } from '../admin/flotilla-admin.js';
 import { attemptLimitMs, type Backoff, backoffMs } from '../connection/backoff.js';
 import { type GroupExportParts, untilReadable } from '../data/group-export.js';
@@ -70,7 +70,7 @@ export class Coordinators {
   async #begin(): Promise<Moment | undefined> {
     const { signal } = this.#context;
     try {
-      return await this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupBegin', {}, { timeoutMs, signal }));
+      return await this.#ask((at, timeoutMs) => callToolAt(this.#caller, at, 'backupBegin', {}, { timeoutMs, signal }));
     } catch (error) {
       const failure = toFlotillaError(error);
       if (signal.aborted || failure.code === 'IncompatibleVersion' || failureKind(failure) === 'refused') throw failure;
@@ -81,7 +81,9 @@ export class Coordinators {
 
   /** Has the servers keep these groups of a moment. Never rejects. */
   keep(id: number, groups: readonly GroupAtMoment[]): Promise<void> {
-    const kept = this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupKeep', { id, groups }, { timeoutMs }));
+    const kept = this.#ask((at, timeoutMs) =>
+      callToolAt(this.#caller, at, 'backupKeep', { id, groups }, { timeoutMs }),
+    );
     // The next renewal makes up for one that has failed, and pins that nobody releases expire.
     return kept.catch(() => undefined);
   }
@@ -90,7 +92,9 @@ export class Coordinators {
   async record(): Promise<void> {
     const { signal } = this.#context;
     for (let left = this.#endpoints.length; left > 0; left--) {
-      const asked = this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupRecord', {}, { timeoutMs, signal }));
+      const asked = this.#ask((at, timeoutMs) =>
+        callToolAt(this.#caller, at, 'backupRecord', {}, { timeoutMs, signal }),
+      );
       const [{ status }] = await Promise.allSettled([asked]);
       if (status === 'fulfilled') return;
     }

@@ -1,6 +1,7 @@
 import { notReady } from '@flotilla/errors/internal';
 import { fromHex } from '@flotilla/bytes/internal';
 import type { NodeAnswer } from '../admin/admin-api.js';
+import { callToolAt } from '../admin/admin-caller.js';
 import { callerOf } from '../admin/flotilla-admin.js';
 import type { BackupContext } from './backup-source.js';
 
@@ -15,7 +16,9 @@ export async function newestAccess(
     .filter((each) => each.reachable)
     .filter(({ report }) => report.clusterId === client.clusterId);
   const results = await Promise.allSettled(
-    servers.map(({ endpoint }) => callerOf(client.admin).callAt(endpoint, 'accessExport', {}, { timeoutMs, signal })),
+    servers.map(({ endpoint }) =>
+      callToolAt(callerOf(client.admin), endpoint, 'accessExport', {}, { timeoutMs, signal }),
+    ),
   );
   const [newest] = results
     .filter((each) => each.status === 'fulfilled')

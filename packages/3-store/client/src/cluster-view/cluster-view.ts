@@ -81,6 +81,11 @@ export class ClusterView {
     return this.#options.links.clusterId;
   }
 
+  /** See `NodeLinks.heardAtMs`. */
+  get heardAtMs(): number {
+    return this.#options.links.heardAtMs;
+  }
+
   get routing(): RoutingTable | undefined {
     return this.#map?.routing;
   }

@@ -17,6 +17,8 @@ export interface MonitoredLink {
   becameSilent(): void;
   /** Dials the silent node again, in case only the connection is dead. Called until the node is heard or lost. */
   replace(): void;
+  /** The node was alive at this time of the wall clock. */
+  heardAt(wallClockMs: number): void;
   /** A silent node was heard again. */
   recovered(): void;
   /** The node was silent for so long that its connection is not worth keeping. */
@@ -58,6 +60,8 @@ export class LinkMonitor {
   /** When the current silence began. */
   #since = 0;
   #pingedAt: number | undefined;
+  /** By the wall clock, which goes on while a computer sleeps. An answer that is seen later may be that old. */
+  #pingedAtWallMs = 0;
   #busyUntil = -Infinity;
 
   constructor(runtime: Runtime, link: MonitoredLink) {
@@ -79,6 +83,7 @@ export class LinkMonitor {
 
   /** A message arrived from the node. */
   heard(): void {
+    this.#link.heardAt(this.#runtime.wallClock());
     this.#since = this.#runtime.now();
     this.#pingedAt = undefined;
     if (!this.isSilent) return;
@@ -109,6 +114,7 @@ export class LinkMonitor {
     // The two clocks are read at slightly different times.
     if (heardAt > this.#since + 1) {
       if (this.isSilent) return this.heard();
+      this.#link.heardAt(this.#pingedAtWallMs);
       this.#since = heardAt;
       this.#pingedAt = undefined;
     }
@@ -124,6 +130,7 @@ export class LinkMonitor {
     if (this.#pingedAt === undefined && quietMs >= 1) return this.#scheduleCheck(quietMs);
     if (this.#pingedAt === undefined || wasPaused) {
       this.#pingedAt = now;
+      this.#pingedAtWallMs = this.#runtime.wallClock();
       this.#scheduleCheck(this.#pingTimeoutMs());
       return this.#link.ping();
     }

@@ -21,6 +21,8 @@ export interface NodeLinkOptions extends DialTarget {
   readonly isVisitor: boolean;
   /** The link opened, closed, fell silent, was heard again, or announced a relay. */
   changed(link: NodeLink): void;
+  /** See `MonitoredLink.heardAt`. */
+  readonly heardAt: (wallClockMs: number) => void;
 }
 
 /**
@@ -66,7 +68,7 @@ export class NodeLink {
       },
     });
     this.#monitor = new LinkMonitor(options.runtime, {
-      isVisitor: options.isVisitor,
+      ...options,
       waiting: () => (this.#awaitsAnswers ? 'answers' : this.#awaitsEvents ? 'events' : undefined),
       silentMs: () => this.#connection?.flow?.silentMs ?? Infinity,
       roundTripMs: () => this.roundTripMs,

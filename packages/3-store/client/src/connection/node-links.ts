@@ -51,6 +51,8 @@ const REFUSED_BY_SOME_MS = 30_000;
 export class NodeLinks {
   /** Called each time that the client sees a later incarnation of its cluster. */
   onClusterReplaced: (() => void) | undefined;
+  /** When a node last showed that it is alive, by the wall clock. While a watch is open, nodes are pinged. */
+  heardAtMs = 0;
   #clusterId: string | undefined;
   readonly #options: NodeLinksOptions;
   readonly #transports = new Map<string, Transport>();
@@ -146,6 +148,7 @@ export class NodeLinks {
       inFlightMax: inFlightPerNodeMax,
       isVisitor: this.isVisitor,
       changed: (changed) => this.#changed(changed),
+      heardAt: (atMs) => (this.heardAtMs = Math.max(this.heardAtMs, atMs)),
     });
   }
 

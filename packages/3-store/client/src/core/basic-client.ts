@@ -177,8 +177,7 @@ export class BasicClient {
    * for await (const workers of db.follow({ prefix: 'worker/' })) console.log([...workers.keys()]);
    */
   follow(selector: KeySelector, options: FollowKeysOptions = {}): LiveView {
-    const { long, outage, runtime } = this.#core.services.coordination;
-    const pairs = new LivePairs({ long, outage, runtime, client: this }, selector, options);
+    const pairs = new LivePairs({ ...this.#core.services.coordination, client: this }, selector, options);
     this.#core.checkKeyspaceOption(options);
     return pairs;
   }

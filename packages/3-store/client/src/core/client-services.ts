@@ -43,7 +43,8 @@ export class ClientServices {
 
   constructor(parts: ClientParts, principal?: Principal, named?: NamedCalls) {
     const { engine, runtime, settings } = (this.parts = parts);
-    this.caller = new Caller({ engine, runtime, timeoutMs: settings.requestTimeoutMs, principal });
+    const coordination = (): Coordination => this.coordination;
+    this.caller = new Caller({ engine, runtime, timeoutMs: settings.requestTimeoutMs, principal, coordination });
     this.#principal = principal;
     this.#named = named;
   }

@@ -1,10 +1,26 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { checkCallerInput, type Command, type Consistency, encodeClientCommand } from '@flotilla/protocol/internal';
+import { badArgument } from '@flotilla/errors/internal';
+import {
+  checkCallerInput,
+  type Command,
+  type Consistency,
+  decodeKeyedAnswer,
+  encodeClientCommand,
+  encodeKeyedWrite,
+} from '@flotilla/protocol/internal';
 import { copyOf } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { Coordination } from '../coordination.js';
 import type { Lock } from '../lock/lock.js';
-import { type AnswerKind, type AnswerReader, REGISTRATION, type SharedSession } from '../request/pending-request.js';
+import {
+  type AnswerKind,
+  type AnswerOf,
+  type AnswerReader,
+  REGISTRATION,
+  type SharedSession,
+} from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
+import { sendOnce } from '../request/send-once.js';
 import type { CallOptions, WriteOptions } from './requests.js';
 import { ON_UNKNOWN } from './resend.js';
 import type { Destination } from './destination.js';
@@ -24,6 +40,7 @@ interface CallerParts {
   readonly principal: Principal | undefined;
   readonly deadline?: number;
   readonly lock?: Lock;
+  readonly coordination: () => Coordination;
 }
 
 type CommandOf<K extends AnswerKind> = Command & { readonly operation: { readonly kind: K } };
@@ -73,9 +90,17 @@ export class Caller {
     const { runtime, principal, deadline } = this.#parts;
     const lock = guardOf(options?.lock ?? this.#parts.lock);
     const claim = principal?.claim;
-    if (lock === undefined && claim === undefined)
+    const idempotencyKey = options?.idempotencyKey;
+    if ((lock ?? claim ?? idempotencyKey) === undefined)
       return this.send({ mode: 'write', name: operation, command, to, options }, read);
     const copy = checkedCopy(command);
+    if (idempotencyKey !== undefined) {
+      if (lock !== undefined) throw badArgument('lock', 'be left out if idempotencyKey is given', lock);
+      const body = encodeKeyedWrite({ idempotencyKey, isUpdate: operation === 'update', command: copy });
+      return sendOnce(this.#parts.coordination(), operation, body, options as WriteOptions)
+        .then(decodeKeyedAnswer)
+        .then(({ answer, revision, group }) => read(answer as AnswerOf<K>, revision, group, 0));
+    }
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
     const caller = deadline === undefined ? this.within(timeoutMs) : this;
     const send = async (sent: CommandOf<K>): Promise<T> => {

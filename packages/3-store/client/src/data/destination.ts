@@ -1,4 +1,5 @@
-import { GROUP_WIDE_VSHARD, groupOfKeyspace } from '@flotilla/protocol/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
+import { type Command, GROUP_WIDE_VSHARD, groupOfKeyspace, vshardOfCommand } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { MergedRoute } from '../request/pending-request.js';
 
@@ -34,4 +35,13 @@ export function groupWide(group: number): Destination {
 export function keyDestination(keyspace: number, key: Uint8Array): Destination {
   if (keyspace === 0) return { vshard: vshardOfKey(key), group: 0 };
   return groupWide(groupOfKeyspace(keyspace) as number);
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+export function destinationOf(command: Command): Destination {
+  const pinned = groupOfKeyspace(command.keyspace);
+  if (pinned !== undefined) return groupWide(pinned);
+  const vshard = vshardOfCommand(command);
+  if (vshard === undefined) throw invalidArgument('txn', 'a transaction needs a condition or an operation');
+  return { vshard, group: 0 };
 }

@@ -1,21 +1,18 @@
 import { equals } from '@flotilla/bytes';
-import { badArgument, check, invalidArgument } from '@flotilla/errors/internal';
+import { badArgument, check } from '@flotilla/errors/internal';
 import {
-  type Command,
   type Compare,
   deleteRangeOperation,
-  groupOfKeyspace,
   type NumberOperation,
   type Operation,
   rangeOperation,
   type TxnOperation,
-  vshardOfCommand,
 } from '@flotilla/protocol/internal';
 import type { ClientCore } from '../core/client-core.js';
 import type { AnswerReader } from '../request/pending-request.js';
 import { readGet, readNumber, readPut, readTxn } from './answers.js';
 import { type BytesLike, bytesOf, TIME_TO_LIVE } from './arguments.js';
-import { type Destination, groupWide, keyDestination } from './destination.js';
+import { destinationOf, keyDestination } from './destination.js';
 import { numberOperationOf, putOperationOf, txnOperationOf } from './commands.js';
 import { type KeySelector, rangeOf } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
@@ -77,13 +74,14 @@ export class KeyCalls {
     const range = rangeOf(selector);
     const operation = this.#core.prepare(deleteRangeOperation(range, options), options);
     const condition = conditionOf(range.key, options);
+    if (range.end !== undefined && (condition ?? options.idempotencyKey) !== undefined)
+      throw badArgument('selector', 'be one key if ifUnchanged or idempotencyKey is given', selector);
     const nothing: DeleteResult = { deleted: 0, prevKvs: [], writes: [] };
     if (condition === undefined) {
       const send = (scoped: DeleteOptions): Promise<DeleteResult> =>
         new RangeDelete(this.#core.services.parts.view, this.#core.caller, range, scoped).run();
       return this.#core.run({ name: 'delete', options, send, ifMissing: () => nothing });
     }
-    if (range.end !== undefined) throw badArgument('selector', 'be one key if ifUnchanged is given', selector);
     const done = await this.#write('delete', onlyIf(condition, operation), options, readTxn, () => undefined);
     if (done === undefined) return { ...nothing, succeeded: condition.operand === 0 };
     const { group, revision, succeeded, results } = done;
@@ -132,14 +130,6 @@ export class KeyCalls {
     };
     return this.#core.run({ name, options, send, ifMissing });
   }
-}
-
-function destinationOf(command: Command): Destination {
-  const pinned = groupOfKeyspace(command.keyspace);
-  if (pinned !== undefined) return groupWide(pinned);
-  const vshard = vshardOfCommand(command);
-  if (vshard === undefined) throw invalidArgument('txn', 'a transaction needs a condition or an operation');
-  return { vshard, group: 0 };
 }
 
 /** A put that asks for the previous pair gets the present one if the condition fails. */

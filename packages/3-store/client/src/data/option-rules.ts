@@ -13,6 +13,7 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
+import { IDEMPOTENCY_KEY_PATTERN } from '@flotilla/protocol/internal';
 import { CALL_RULES, KEY_CALL_RULES, KEYSPACE, TIME_TO_LIVE } from './arguments.js';
 import { BOUNDS, CONDITION, RESTRAINT, EXPIRY, HISTORY, ORDER, PAGE, PLACE } from './foreign-options.js';
 
@@ -54,7 +55,13 @@ const LOCK: Rule = {
   holds: (value) => typeof (value as { guard?: { run?: unknown } } | null)?.guard?.run === 'function',
 };
 
-export const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
+export const IDEMPOTENCY_KEY: Rule = {
+  must: 'have 1 to 255 characters of ASCII',
+  holds: (key) => typeof key === 'string' && IDEMPOTENCY_KEY_PATTERN.test(key),
+};
+
+export const GUARDED: Rules = { ...KEY_CALL_RULES, lock: LOCK };
+const WRITE: Rules = { ...GUARDED, idempotencyKey: IDEMPOTENCY_KEY };
 const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
 const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
 export const PUT_REFUSES: readonly string[] = [PLACE, CONDITION, RESTRAINT, EXPIRY];

@@ -28,6 +28,11 @@ export interface KeyCallOptions extends CallOptions {
 export interface WriteOptions extends KeyCallOptions {
   /** Writes only while this lock or leadership is held. Otherwise the call rejects with LeaseExpired. */
   readonly lock?: Lock;
+  /**
+   * Names one write, in 1 to 255 characters of ASCII. Its repeats within ten minutes, from any process, are not applied
+   * again, and get the first result. Another write with the same key is refused. It does not go with `lock`.
+   */
+  readonly idempotencyKey?: string | undefined;
 }
 
 /** The conditions of a single write. With one, the result has `succeeded`. */

@@ -158,7 +158,7 @@ export class Updates {
 
   async #attempts(update: Update, queue: Queue): Promise<KeyValuePair | undefined> {
     const { runtime } = this.#parts;
-    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, signal } = update.options;
+    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, signal, idempotencyKey } = update.options;
     let pair: KeyValuePair | undefined;
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       // Every second attempt starts at once, from the pair that the conflict returned. That is quicker than the read
@@ -168,7 +168,13 @@ export class Updates {
         pair = await this.#read(update);
       }
       queue.movedAt = runtime.now();
-      const value = await untilAborted(runChange(update.change, pair, queue), signal);
+      const changing = untilAborted(runChange(update.change, pair, queue), signal);
+      if (idempotencyKey !== undefined && (await changing.catch(() => undefined)) === undefined) {
+        // `change` may decline because it sees the write of an earlier call with this key. A repeat gets that result.
+        const earlier = await this.#write(update, pair, undefined);
+        if (earlier.succeeded) return earlier.pair;
+      }
+      const value = await changing;
       if (value === undefined) return pair;
       const written = await this.#write(update, pair, bytesOf(value, 'the result of change'));
       queue.movedAt = runtime.now();
@@ -183,19 +189,28 @@ export class Updates {
     });
   }
 
-  /** Writes unless the key has changed. Either way, the result has the pair that is stored now. */
+  /**
+   * Writes unless the key has changed. Either way, the result has the pair that is stored now.
+   *
+   * @param given Undefined for a transaction that never succeeds, unless it repeats one
+   */
   async #write(
     update: Update,
     before: KeyValuePair | undefined,
-    value: Uint8Array,
+    given: Uint8Array | undefined,
   ): Promise<{ readonly succeeded: boolean; readonly pair: KeyValuePair | undefined }> {
     const { key, options } = update;
     const { keyspace = 0, ttlMs, keepTtl = ttlMs === undefined } = options;
+    const [read, value] = [{ kind: 'range', selector: key } as const, given ?? key];
     const send = async (lifetime: PutOptions): Promise<TxnResult> => {
       const operation = txnOperationOf({
-        compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
-        success: [{ kind: 'put', key, value, options: lifetime }],
-        failure: [{ kind: 'range', selector: key }],
+        compares: [{ key, target: 'mod', relation: given ? '=' : '<', operand: (given && before?.modRevision) ?? 0 }],
+        // A repeat does not know what the first call has written.
+        success: [
+          { kind: 'put', key, value, options: lifetime },
+          ...(options.idempotencyKey === undefined ? [] : [read]),
+        ],
+        failure: [read],
       });
       const to = keyDestination(keyspace, key);
       try {
@@ -209,8 +224,8 @@ export class Updates {
     const keepsExpiry = keepTtl && before !== undefined && lease === 0;
     const lifetime = lease === 0 ? { keepTtl: keepsExpiry, ...(ttlMs === undefined ? {} : { ttlMs }) } : { lease };
     const { succeeded, revision, results } = await send(lifetime);
-    const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
-    if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
+    const last = results.at(-1);
+    if (last?.kind === 'range') return { succeeded, pair: last.kvs[0] && detachedPair(last.kvs[0]) };
     const { createRevision = revision, version = 0 } = before ?? {};
     const pair = new KeyValuePair({ key, value, createRevision, modRevision: revision, version: version + 1, lease });
     return { succeeded, pair };

@@ -1,6 +1,6 @@
 import { FlotillaError, FUNCTION, isFlotillaError, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { reasonOf } from '../client-errors.js';
-import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data/option-rules.js';
+import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, GUARDED } from '../data/option-rules.js';
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { EtcdDumpCheck } from './etcd-dump.js';
@@ -11,7 +11,7 @@ import { badLine, type FoundObject, placeText } from './object-splitter.js';
 import { canBeReadTwice, importAborted, type ImportSource, objectsOf } from './read-source.js';
 
 const RULES = /* @__PURE__ */ (() =>
-  callRules('importLines', { ...WRITE, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES))();
+  callRules('importLines', { ...GUARDED, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES))();
 
 /** Writes the entries of a source. One that can be read twice is checked whole first. */
 export async function importLines(

@@ -27,7 +27,7 @@ export interface ExportCounts {
 }
 
 /** Options for `importLines`. `timeoutMs` applies to each request. */
-export interface ImportLinesOptions extends WriteOptions {
+export interface ImportLinesOptions extends Omit<WriteOptions, 'idempotencyKey'> {
   /** Called after each batch of writes. */
   readonly onProgress?: (counts: ImportCounts) => void;
 }

@@ -20,6 +20,8 @@ export interface StoreOwner {
   readonly runtime: Runtime;
   /** Aborts when it begins to close. */
   readonly closing: () => AbortSignal;
+  /** By the wall clock. Without it, the cluster is on this computer, and is heard whenever the store is connected. */
+  readonly heardAtMs?: () => number;
 }
 
 /** Undefined as long as the store has no client. */
@@ -45,6 +47,11 @@ export function followStore<T, Options extends FollowOptions>(
   options: Options,
   ownerOf: OwnerSource,
 ): LiveStore<T> {
+  const lastHeard = (): number | undefined => {
+    const owner = ownerOf();
+    // The clock may have been set back since.
+    return owner && Math.min(owner.runtime.wallClock(), owner.heardAtMs?.() ?? Infinity);
+  };
   return sharedStore<T>(async (publish, unsubscribed) => {
     const end = linkedAbort(unsubscribed, options.signal);
     const { signal } = end;
@@ -77,7 +84,7 @@ export function followStore<T, Options extends FollowOptions>(
     }
     end.abort(DONE);
     publish({ connected: false });
-  });
+  }, lastHeard);
 }
 
 function isFinal(error: unknown): boolean {

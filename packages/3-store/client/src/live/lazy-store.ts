@@ -1,5 +1,4 @@
 import { awaitsToken, badArgument, check, FUNCTION, isFlotillaError } from '@flotilla/errors/internal';
-import { onAbort } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import { pause } from '../request/long-calls.js';
@@ -19,17 +18,18 @@ const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 5_000 };
  */
 export function lazyStore<T>(open: () => LiveStore<T> | PromiseLike<LiveStore<T>>): LiveStore<T> {
   check('open', open, FUNCTION);
+  let opened: LiveStore<T> | undefined;
+  const lastHeard = (): number | undefined => opened?.getSnapshot().heardAtMs;
   return sharedStore<T>(async (publish, signal) => {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         const store = await open();
-        if (typeof store?.subscribe !== 'function') throw badArgument('open', 'return what follow returns', store);
+        if (typeof store?.snapshots !== 'function') throw badArgument('open', 'return what follow returns', store);
         if (signal.aborted) return;
+        opened = store;
         // The value of an earlier run stays until there is a new one.
-        const unsubscribe = store.subscribe(({ value, ...rest }) =>
-          publish(value === undefined && !rest.connected ? rest : { value, ...rest }),
-        );
-        onAbort(signal, unsubscribe);
+        for await (const { value, error, connected } of store.snapshots({ signal }))
+          publish({ error, connected, ...((value !== undefined || connected) && { value }) });
         return;
       } catch (error) {
         publish({ error: error as Error });
@@ -37,7 +37,7 @@ export function lazyStore<T>(open: () => LiveStore<T> | PromiseLike<LiveStore<T>
       }
       await pause(basicRuntime, backoffMs(basicRuntime, BACKOFF, failures), signal);
     }
-  });
+  }, lastHeard);
 }
 
 /** `open` is the program's code. It may fetch an address or a token, and that may work the next time. */

@@ -9,6 +9,11 @@ export interface LiveSnapshot<T> {
   readonly error: Error | undefined;
   /** Whether changes arrive now. While it is false, `value` may be outdated. */
   readonly connected: boolean;
+  /**
+   * When the store last heard from the cluster while `value` was current, in ms as from `Date.now()`; undefined before
+   * the first value. While the store is connected, this moves on without a new snapshot, also if nothing changes.
+   */
+  readonly heardAtMs: number | undefined;
 }
 
 /**
@@ -21,6 +26,11 @@ export interface LiveStore<T> {
   readonly getSnapshot: () => LiveSnapshot<T>;
   /** Always the snapshot without a value, so that a server and the first render in the page agree. */
   readonly getServerSnapshot: () => LiveSnapshot<T>;
+  /**
+   * Subscribes for as long as a loop runs. It yields the present snapshot, and then the newest after each change. It
+   * never throws, and ends with the store or when the signal aborts.
+   */
+  readonly snapshots: (options?: { readonly signal?: AbortSignal }) => AsyncGenerator<LiveSnapshot<T>, void, undefined>;
 }
 
 /** What `follow` returns: iterate over it, or subscribe to it. */

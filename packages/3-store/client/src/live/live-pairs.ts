@@ -29,7 +29,7 @@ export interface LiveView extends Live<ReadonlyMap<string, KeyValuePair>>, Async
   close(): void;
 }
 
-type Parts = Pick<Coordination, 'client' | 'long' | 'outage' | 'runtime'>;
+type Parts = Pick<Coordination, 'client' | 'long' | 'outage' | 'runtime' | 'view'>;
 
 const OPERATION = 'following the keys';
 
@@ -69,6 +69,7 @@ export class LivePairs implements LiveView {
   readonly subscribe: LiveView['subscribe'];
   readonly getSnapshot: LiveView['getSnapshot'];
   readonly getServerSnapshot: LiveView['getServerSnapshot'];
+  readonly snapshots: LiveView['snapshots'];
   readonly #parts: Parts;
   readonly #selector: KeySelector;
   readonly #options: FollowKeysOptions;
@@ -89,9 +90,9 @@ export class LivePairs implements LiveView {
     this.#parts = parts;
     this.#selector = end === undefined ? key : { key, end };
     this.#options = withCallerContext(options);
-    const { runtime, long } = parts;
+    const { runtime, long, view } = parts;
     const closed = this.#closed.signal;
-    const owner = { runtime, closing: () => AbortSignal.any([long.closing, closed]) };
+    const owner = { runtime, closing: () => AbortSignal.any([long.closing, closed]), heardAtMs: () => view.heardAtMs };
     const store = followStore(
       (given) => this.#follow(given, closed),
       this.#options,
@@ -100,6 +101,7 @@ export class LivePairs implements LiveView {
     this.subscribe = store.subscribe;
     this.getSnapshot = store.getSnapshot;
     this.getServerSnapshot = store.getServerSnapshot;
+    this.snapshots = store.snapshots;
   }
 
   get pairs(): Pairs {

@@ -9,7 +9,7 @@ import type { OrderSettings } from './call-order.js';
 export interface CallerParts {
   /** Reads and watches the keys of instances. */
   readonly client: BasicCalls;
-  /** For the reads of listings. */
+  /** For the reads of listings, and for calls with an idempotency key. */
   readonly reads: Coordination;
   /** Sends calls and queries. */
   readonly sender: Caller;
@@ -18,14 +18,14 @@ export interface CallerParts {
   readonly clusterId: () => string | undefined;
   /** The group of a vShard, as far as the client knows. */
   readonly groupOf: (vshard: number) => number | undefined;
-  /** See `ClusterView.askAny`. */
-  readonly askAny: <T>(body: Uint8Array, read: (reply: Uint8Array) => T) => Promise<T>;
   /** See `NodeLinks.tokenFailure`. */
   readonly tokenFailure: () => FlotillaError | undefined;
   /** See `RefreshSchedule.msUntilDial`. */
   readonly msUntilDial: () => number;
   /** Aborts when the client begins to close. */
   readonly closing: () => AbortSignal;
+  /** See `NodeLinks.heardAtMs`. */
+  readonly heardAtMs: () => number;
 }
 
 /** The one place where machines take a client apart. */
@@ -40,9 +40,9 @@ export function callerPartsOf(client: BasicCalls): CallerParts {
     settings,
     clusterId: () => view.clusterId,
     groupOf: (vshard) => view.groupOf(vshard),
-    askAny: (body, read) => view.askAny(body, read),
     tokenFailure: () => view.tokenFailure(),
     msUntilDial: () => view.schedule.msUntilDial,
     closing: () => services.coordination.long.closing,
+    heardAtMs: () => view.heardAtMs,
   };
 }

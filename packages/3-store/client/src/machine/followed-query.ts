@@ -2,9 +2,10 @@ import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { type Batch, type Call, encodeBatch } from '@flotilla/protocol/internal';
 import { applyDelta, LONG_POLL_MS, TAKES_DELTAS } from '@flotilla/machine-format/internal';
-import { microtask, onAbort } from '@flotilla/runtime/internal';
+import { onAbort } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
+import { connectionReports } from '../live/connection-reports.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { exceedsWatches, failureKind, isPassing, limitWaitMs } from '../request/retry-rules.js';
@@ -53,20 +54,17 @@ export async function* followQuery(
   if (parts.closing().aborted) throw clientClosed(OPERATION, 'definite');
   const end = linkedAbort(given, parts.closing());
   const { signal } = end;
-  let wasConnected = false;
-  const report = (isConnected: boolean): void => {
-    if (isConnected !== wasConnected && onConnection !== undefined) microtask(() => onConnection(isConnected));
-    wasConnected = isConnected;
-  };
+  const report = connectionReports(onConnection);
   onAbort(signal, () => report(false));
   const refusals = new WatchRefusals(runtime);
+  let isConnected = false;
   let seen: string | undefined;
   let last: Uint8Array | undefined;
   try {
     for (let failures = 0; !signal.aborted;) {
       let answer: Answer | undefined;
       try {
-        const timeoutMs = wasConnected && seen === undefined ? OUTAGE_MS : TIMEOUT_MS;
+        const timeoutMs = isConnected && seen === undefined ? OUTAGE_MS : TIMEOUT_MS;
         answer = await ask(parts, caller, headKey, call, { seen, within }, last, { signal, timeoutMs });
       } catch (error) {
         if (signal.aborted) break;
@@ -75,7 +73,7 @@ export async function* followQuery(
         if ((last === undefined && exceedsWatches(error)) || refusals.isFinal(error)) throw error;
         // After a lost poll, a question that does not wait finds out whether the failure lasts.
         if (seen === undefined && !isPassing(error)) throw error;
-        if (failureKind(error) !== 'busy') report(false);
+        if (failureKind(error) !== 'busy') report((isConnected = false));
         seen = undefined;
         await pause(runtime, limitWaitMs(error) || backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
         if (parts.msUntilDial() > 0) await pause(runtime, parts.msUntilDial(), signal);
@@ -88,7 +86,7 @@ export async function* followQuery(
       }
       const { outcome } = answer;
       seen = answer.seen;
-      report(true);
+      report((isConnected = true));
       if (outcome.length > 0 && (last === undefined || !equals(last, outcome))) {
         // A copy: the outcome is a view of a whole frame, and the reader may edit the bytes in a result.
         last = new Uint8Array(outcome);

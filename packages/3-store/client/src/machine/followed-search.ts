@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
+import { connectionReports } from '../live/connection-reports.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { exceedsWatches, isPassing, limitWaitMs } from '../request/retry-rules.js';
@@ -20,11 +20,7 @@ export async function* followSearch(
   const { runtime, closing } = connected.parts;
   if (closing().aborted) throw clientClosed(OPERATION, 'definite');
   const end = linkedAbort(given, closing());
-  let wasConnected = false;
-  const report = (isConnected: boolean): void => {
-    if (isConnected !== wasConnected && onConnection !== undefined) microtask(() => onConnection(isConnected));
-    wasConnected = isConnected;
-  };
+  const report = connectionReports(onConnection);
   const refusals = new WatchRefusals(runtime);
   const onWatch = (isConnected: boolean): void => {
     if (!isConnected) refusals.noteOutage();

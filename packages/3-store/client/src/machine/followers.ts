@@ -1,9 +1,10 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { copyInSteps, inSlices, isEqual } from '@flotilla/machine-format/internal';
-import { microtask, onAbort, type Runtime, turn } from '@flotilla/runtime/internal';
+import { onAbort, type Runtime, turn } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { BasicCalls } from '../core/basic-client.js';
+import { connectionReports } from '../live/connection-reports.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { pause } from '../request/long-calls.js';
 import { isPassing, limitWaitMs } from '../request/retry-rules.js';
@@ -48,12 +49,10 @@ export class Followers {
     const running = this.#feeds.get(headKey);
     const feed = running ?? this.#open(headKey);
     let woken = Promise.withResolvers<void>();
-    let wasConnected = false;
+    const report = connectionReports(onConnection);
     const wake = (): void => {
       woken.resolve();
-      const isConnected = feed.isConnected === true && feed.followers.has(wake);
-      if (isConnected !== wasConnected && onConnection !== undefined) microtask(() => onConnection(isConnected));
-      wasConnected = isConnected;
+      report(feed.isConnected === true && feed.followers.has(wake));
     };
     const leave = (): void => {
       if (feed.followers.delete(wake) && feed.followers.size === 0) this.#close(headKey, feed);

@@ -15,8 +15,8 @@ import {
 import {
   type Call,
   chosenKey,
+  encodeCallOnceRequest,
   headKeyOf,
-  IDEMPOTENCY_KEY_PATTERN,
   type InstanceKey,
   keyInArguments,
   MACHINE_NAME,
@@ -25,10 +25,11 @@ import {
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import type { CallGate } from '../core/call-gate.js';
 import type { BasicCalls } from '../core/basic-client.js';
+import { IDEMPOTENCY_KEY } from '../data/option-rules.js';
 import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
+import { sendOnce } from '../request/send-once.js';
 import type { OwnIndex } from './built-index.js';
-import { callOnce } from './call-once.js';
 import type { CallOrder, Send } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { followQuery, type QueryCaller } from './followed-query.js';
@@ -89,13 +90,7 @@ const REMOVE: Call = { name: 'remove', args: new Uint8Array(0) };
 const NO_OPTIONS: CommandOptions = {};
 const REMOVE_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const CALL_RULES: Rules = { ...REMOVE_RULES, consistency: oneOf('linearizable', 'stale', 'local') };
-const COMMAND_RULES: Rules = {
-  ...CALL_RULES,
-  idempotencyKey: {
-    must: 'have 1 to 255 characters of ASCII',
-    holds: (key) => typeof key === 'string' && IDEMPOTENCY_KEY_PATTERN.test(key),
-  },
-};
+const COMMAND_RULES: Rules = { ...CALL_RULES, idempotencyKey: IDEMPOTENCY_KEY };
 const PREFIX: Rule = /* @__PURE__ */ (() => ({ ...textOfBytes(0, 1_024), isChoice: true }))();
 const LIST_RULES: Rules = { ...CALL_RULES, prefix: PREFIX };
 /** The rule of an option that is checked where it is used. */
@@ -230,7 +225,12 @@ function sendKeyed(
 ): Promise<Uint8Array> {
   const send: Send = async (_, [queued = call], left) => [
     (await caller.isCommand(headKey, call.name, left))
-      ? await callOnce(parts, { idempotencyKey, headKey, call: queued, release: caller.release }, left)
+      ? await sendOnce(
+          parts.reads,
+          call.name,
+          encodeCallOnceRequest({ idempotencyKey, headKey, call: queued, release: caller.release }),
+          left,
+        )
       : await caller.query(headKey, call, { ...options, ...left }),
   ];
   return caller.order.add(headKey, call, options, send, caller);

@@ -1,11 +1,11 @@
 import { badArgument, type FlotillaError } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/protocol';
 import { cursorScope, decodeCursor, encodeCursor, withoutMachines } from '@flotilla/protocol/internal';
-import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { KeyValuePair, pairOf } from '../data/key-value-pair.js';
 import { positionOf, spreadOf } from '../data/spread.js';
+import { connectionReports } from '../live/connection-reports.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-api.js';
 
@@ -37,6 +37,7 @@ export class KeyWatch implements ConnectedWatch {
   readonly started: Promise<void>;
   readonly #options: KeyWatchOptions;
   readonly #watchOptions: WatchOptions;
+  readonly #report: (isConnected: boolean) => void;
   readonly #scope: number;
   readonly #groups: GroupWatch;
   /** The parts with queued batches: how many, and the last revision that the reader was given. */
@@ -72,6 +73,7 @@ export class KeyWatch implements ConnectedWatch {
     if (given.signal?.aborted === true) throw callAborted('the watch', given.signal.reason, 'definite');
     this.#options = options;
     this.#watchOptions = given;
+    this.#report = connectionReports(given.onConnection);
     this.#scope = cursorScope(keyspace, range.key, range.end);
     const starts = cursorStarts(given.cursor, this.#scope);
     const spec = {
@@ -167,11 +169,8 @@ export class KeyWatch implements ConnectedWatch {
   }
 
   #connectionChanged(): void {
-    const connected = this.#end === undefined && this.#groups.isConnected;
-    if (connected === this.connected) return;
-    this.connected = connected;
-    // A microtask, so that an exception in the application's callback cannot end a connection.
-    if (this.#watchOptions.onConnection !== undefined) microtask(() => this.#watchOptions.onConnection?.(connected));
+    this.connected = this.#end === undefined && this.#groups.isConnected;
+    this.#report(this.connected);
   }
 
   #received(part: number, all: readonly WatchEvent[], before: number): void {

@@ -1,14 +1,10 @@
-import { utf8Encode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import {
-  ANY_VERSION,
   type Command,
   decodeBatch,
   decodeCommand,
-  encodeBatch,
   encodeCommand,
-  type KeyedCall,
   type ProposeMessage,
   type ReadMessage,
   refusalOf,
@@ -175,24 +171,17 @@ export class ConnectionGate {
    * Checks a command with an idempotency key. It is charged as a request over HTTP is, through the gate that `run`
    * gets.
    */
-  async admitKeyedCall<T>(
-    { headKey, call }: KeyedCall,
-    run: (gate: RequestGate | undefined) => Promise<T>,
-  ): Promise<T> {
-    const operation = {
-      kind: 'call',
-      key: utf8Encode(headKey),
-      body: encodeBatch({ version: ANY_VERSION, calls: [call] }),
-    } as const;
-    const request = { kind: 'command', command: { keyspace: 0, operation } } as const;
+  async admitKeyed<T>(command: Command, run: (gate: RequestGate | undefined) => Promise<T>): Promise<T> {
+    const request = { kind: 'command', command } as const;
     const own = this.#subject?.gate;
     const gate = own && new RequestGate(this.#access, own.text, own.token);
     let leave: (() => void) | undefined;
     try {
       gate?.chargeRead();
+      leave = gate?.open('requestsInFlight');
+      if (own?.lacksName(command.keyspace) === true) await own.lookUpNames();
       if (gate === undefined) authorize(this.#rights, request);
       else gate.authorize(request);
-      leave = gate?.open('requestsInFlight');
       return await run(gate);
     } catch (error) {
       throw this.#refused(error);

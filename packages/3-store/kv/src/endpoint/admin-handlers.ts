@@ -49,7 +49,7 @@ type Handler<Name extends OperationName> = (
   request: FieldsOf<Name> & { readonly signal: AbortSignal },
 ) => TypesOf<Name>['result'] | Promise<TypesOf<Name>['result']>;
 
-/** One handler for each row of `AdminOperations`. */
+/** One handler for each row of `AdminOperations` and `ToolOperations`. */
 const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   nodeStatus: ({ node, groups, hostStatus }) => ({ ...node.status(), ...machineStatus(groups), ...hostStatus() }),
   stores: storeReports,

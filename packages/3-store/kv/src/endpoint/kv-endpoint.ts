@@ -29,7 +29,7 @@ import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { groupNotFound, groupStopped } from './refusals.js';
 import type { Relay } from './relay.js';
-import { type CallOnce, serveLane } from './request-lane.js';
+import { type KeyedRequests, serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
 import { gauge } from './store-metrics.js';
 import { SessionTrimmer } from './session-trimmer.js';
@@ -90,7 +90,7 @@ const DRAIN_POLL_MS = 10;
 interface GatewayParts extends AccessSources {
   /** Forwards for the clients that ask. */
   readonly relay?: Relay;
-  readonly callOnce?: CallOnce;
+  readonly once?: KeyedRequests;
 }
 
 /**
@@ -158,7 +158,7 @@ export class KvEndpoint implements AsyncDisposable {
       relay,
       access,
       watches,
-      callOnce: () => this.#gateway.callOnce,
+      once: () => this.#gateway.once,
       exports: this.#exports,
       erasure: this.#erasure,
       moments: new MomentCoordinator(context, this.#participant),

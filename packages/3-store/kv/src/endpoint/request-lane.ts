@@ -1,13 +1,22 @@
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
 import {
+  ANY_VERSION,
+  type Command,
   decodeLaneRequest,
+  encodeBatch,
   encodeClusterMap,
   encodeErrorReply,
   encodeJsonReply,
+  encodeKeyedAnswer,
   encodeMapChanges,
   encodeReply,
   isPing,
+  type KeyedAnswer,
   type KeyedCall,
+  type KeyedWrite,
   relayedRequestOf,
+  SHARDED_KEYSPACE,
 } from '@flotilla/protocol/internal';
 import type { ConnectionGate } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
@@ -21,16 +30,16 @@ import { noKeys } from './refusals.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { hasWorkingReplica, type Relay } from './relay.js';
 
-/**
- * Applies a command once for its idempotency key, and resolves to its outcome.
- *
- * @param gate That of the sender's token
- */
-export type CallOnce = (call: KeyedCall, gate: RequestGate | undefined) => Promise<Uint8Array>;
+/** Applies requests once for their idempotency keys. `gate` is that of the sender's token. */
+export interface KeyedRequests {
+  /** Resolves to the outcome of a machine's command. */
+  call(call: KeyedCall, gate: RequestGate | undefined): Promise<Uint8Array>;
+  write(write: KeyedWrite, gate: RequestGate | undefined): Promise<KeyedAnswer>;
+}
 
 export interface LaneServices extends AdminServices, EndpointContext {
   relay(): Relay | undefined;
-  callOnce(): CallOnce | undefined;
+  once(): KeyedRequests | undefined;
   readonly exports: GroupExports;
   readonly access: EndpointAccess;
 }
@@ -48,9 +57,16 @@ export async function serveLane(
     const request = decodeLaneRequest(relayed ?? body);
     if (request.kind === 'token') return encodeJsonReply(await gate.present(request.token));
     if (request.kind === 'callOnce') {
-      const callOnce = services.groups.calls && services.callOnce();
-      if (callOnce === undefined) throw noMachine();
-      return encodeReply(await gate.admitKeyedCall(request, (own) => callOnce(request, own)));
+      const once = services.groups.calls && services.once();
+      if (once === undefined) throw noMachine();
+      return encodeReply(await gate.admitKeyed(commandOf(request), (own) => once.call(request, own)));
+    }
+    if (request.kind === 'writeOnce') {
+      if (services.adminOnly === true) throw noKeys();
+      const once = services.once();
+      if (once === undefined)
+        throw invalidArgument('idempotencyKey', 'this server has no gateway, which records such keys');
+      return encodeReply(encodeKeyedAnswer(await gate.admitKeyed(request.command, (own) => once.write(request, own))));
     }
     gate.checkLane(request);
     switch (request.kind) {
@@ -76,4 +92,9 @@ export async function serveLane(
   } catch (error) {
     return encodeErrorReply(error);
   }
+}
+
+function commandOf({ headKey, call }: KeyedCall): Command {
+  const body = encodeBatch({ version: ANY_VERSION, calls: [call] });
+  return { keyspace: SHARDED_KEYSPACE, operation: { kind: 'call', key: utf8Encode(headKey), body } };
 }

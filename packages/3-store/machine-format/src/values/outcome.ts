@@ -25,6 +25,8 @@ export const DEFERRED_OUTCOME: Uint8Array = /* @__PURE__ */ Uint8Array.of(DEFERR
 /** Most commands return nothing. The second byte is `undefined` in CBOR. */
 const RETURNED_NOTHING = Uint8Array.of(RETURNED, 0xf7);
 
+const settledErrors = /* @__PURE__ */ new WeakSet<object>();
+
 /** @throws {FlotillaError} InvalidArgument or LimitExceeded */
 export function returned(result: unknown): Uint8Array {
   return result === undefined ? RETURNED_NOTHING : outcome(RETURNED, result, 'result');
@@ -84,5 +86,13 @@ export function settle(bytes: Uint8Array): unknown {
   }
   const value = decodeValue(throwIfRefused(bytes).subarray(1));
   if (bytes[0] === RETURNED) return value;
-  throw bytes[0] === THREW_ERROR ? errorOf(value as ErrorParts) : value;
+  if (bytes[0] !== THREW_ERROR) throw value;
+  const error = errorOf(value as ErrorParts);
+  settledErrors.add(error);
+  throw error;
+}
+
+/** Whether `settle` has thrown this error. The call has then run, and its outcome is known. */
+export function isThrownByCommand(error: unknown): boolean {
+  return settledErrors.has(error as object);
 }

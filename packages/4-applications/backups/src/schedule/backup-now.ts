@@ -1,4 +1,4 @@
-import { callerOf, type FlotillaClient } from '@flotilla/client/internal';
+import { callerOf, callToolAt, type FlotillaClient } from '@flotilla/client/internal';
 import { reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { PointAnswer } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -43,7 +43,7 @@ export async function backupNow(
     try {
       if (asked !== undefined) {
         const options = { signal, timeoutMs: POINT_MS_MAX };
-        const answer = await callerOf(admin).callAt(asked.endpoint, 'backupWrite', {}, options);
+        const answer = await callToolAt(callerOf(admin), asked.endpoint, 'backupWrite', {}, options);
         if ('point' in answer) return answer;
         failures.set(asked.id, answer);
         continue;

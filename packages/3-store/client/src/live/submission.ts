@@ -1,0 +1,149 @@
+import { equals, toHex } from '@flotilla/bytes/internal';
+import { check, FlotillaError, FUNCTION, isError, isFlotillaError } from '@flotilla/errors/internal';
+import { encodeValue, isThrownByCommand } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
+import { basicRuntime } from '@flotilla/runtime/system';
+import { callIsolated } from './shared-store.js';
+
+/** The cluster knows a key for ten minutes. A repeat that begins later than this might arrive too late (ms). */
+const KEY_LIFETIME_MS = 540_000;
+
+/** The state of a submission at one moment. Each change makes a new snapshot. */
+export interface SubmissionSnapshot<Result> {
+  /** Whether a call is under way. */
+  readonly pending: boolean;
+  /** Why the last call failed. The next one clears it. */
+  readonly error: Error | undefined;
+  /**
+   * Whether the failed input may have been applied, and a repeat will find out. After nine minutes, a repeat no longer
+   * can. It fails with SessionExpired, and the next one is a new write.
+   */
+  readonly mayBeApplied: boolean;
+  /** What the last call returned, if it succeeded. */
+  readonly result: Result | undefined;
+}
+
+/** A write that a person starts, and may repeat. It is also a store for components. Its functions need no `this`. */
+export interface Submission<Input, Result> extends SubmissionSnapshot<Result> {
+  /**
+   * Sends the input, and resolves to whether that succeeded. It never rejects: a failure is in `error`. While a call is
+   * under way, it does nothing, and resolves to false.
+   */
+  readonly submit: (input: Input) => Promise<boolean>;
+  /** Calls the listener now, and after each change. Returns the function that unsubscribes. */
+  readonly subscribe: (listener: (snapshot: SubmissionSnapshot<Result>) => void) => () => void;
+  readonly getSnapshot: () => SubmissionSnapshot<Result>;
+}
+
+/** Makes one command or one write of keys, to which it passes `options`. The same input must give the same call. */
+export type SendInput<Input, Result> = (
+  input: Input,
+  options: { readonly idempotencyKey: string },
+) => Result | PromiseLike<Result>;
+
+/** An input whose outcome is not known yet. */
+interface Draft {
+  readonly encoded: Uint8Array;
+  readonly idempotencyKey: string;
+  /** By the wall clock, which goes on while a computer sleeps. */
+  readonly untilMs: number;
+  mayBeApplied: boolean;
+}
+
+/**
+ * Applies what a person submits once, however often they try. After a failure with an unknown outcome, the same input
+ * is sent with the same idempotency key. After a success or a refusal, it is a new write.
+ *
+ * The input must be plain data, as the arguments of a command are.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
+export function submission<Input = void, Result = unknown>(send: SendInput<Input, Result>): Submission<Input, Result> {
+  return submissionOn(basicRuntime, send);
+}
+
+/** `submission`, with the clock and the random bytes of a runtime. */
+export function submissionOn<Input, Result>(
+  runtime: Runtime,
+  send: SendInput<Input, Result>,
+): Submission<Input, Result> {
+  check('send', send, FUNCTION);
+  const listeners = new Set<() => void>();
+  const idle = { pending: false, error: undefined, mayBeApplied: false, result: undefined };
+  let snapshot: SubmissionSnapshot<Result> = Object.freeze(idle);
+  let draft: Draft | undefined;
+
+  function publish(change: Partial<SubmissionSnapshot<Result>>): void {
+    snapshot = Object.freeze({ ...idle, ...change });
+    for (const notify of Array.from(listeners)) if (listeners.has(notify)) notify();
+  }
+
+  async function attempt(input: Input): Promise<Partial<SubmissionSnapshot<Result>>> {
+    const [encoded, nowMs] = [encodeValue(input, 'input'), runtime.wallClock()];
+    const earlier = draft !== undefined && equals(draft.encoded, encoded) ? draft : undefined;
+    const isOver = earlier !== undefined && nowMs >= earlier.untilMs;
+    draft = undefined;
+    if (isOver && earlier.mayBeApplied) return { error: tooLate() };
+    const own = (isOver ? undefined : earlier) ?? newDraft(runtime, encoded);
+    try {
+      return { result: await send(input, { idempotencyKey: own.idempotencyKey }) };
+    } catch (thrown) {
+      // What a command has thrown is its outcome. The failure of a repeat says nothing about the first call.
+      if (isThrownByCommand(thrown) || !isError(thrown)) throw thrown;
+      own.mayBeApplied ||= isFlotillaError(thrown) && thrown.outcome === 'unknown';
+      if (own.mayBeApplied || !isFlotillaError(thrown)) draft = own;
+      return { error: thrown, mayBeApplied: own.mayBeApplied };
+    }
+  }
+
+  return {
+    async submit(input) {
+      if (snapshot.pending) return false;
+      publish({ pending: true });
+      const outcome = await attempt(input).catch((thrown: unknown) => ({ error: errorOf(thrown) }));
+      publish(outcome);
+      return outcome.error === undefined;
+    },
+    subscribe(listener) {
+      listener(snapshot);
+      const notify = (): void => callIsolated(listener, snapshot);
+      listeners.add(notify);
+      return () => void listeners.delete(notify);
+    },
+    getSnapshot: () => snapshot,
+    get pending() {
+      return snapshot.pending;
+    },
+    get error() {
+      return snapshot.error;
+    },
+    get mayBeApplied() {
+      return snapshot.mayBeApplied;
+    },
+    get result() {
+      return snapshot.result;
+    },
+  };
+}
+
+function newDraft(runtime: Runtime, encoded: Uint8Array): Draft {
+  const idempotencyKey = toHex(runtime.randomBytes(16));
+  return { encoded, idempotencyKey, untilMs: runtime.wallClock() + KEY_LIFETIME_MS, mayBeApplied: false };
+}
+
+/** A command may throw any value. */
+function errorOf(thrown: unknown): Error {
+  return isError(thrown)
+    ? thrown
+    : new Error(typeof thrown === 'string' ? thrown : 'the call failed', { cause: thrown });
+}
+
+function tooLate(): FlotillaError {
+  return new FlotillaError('SessionExpired', {
+    message:
+      'the first attempt may have been applied, and it is too long ago to find out. ' +
+      'Look whether it is there. If you submit it once more, it counts as new',
+    details: { session: '' },
+    outcome: 'unknown',
+  });
+}

@@ -159,7 +159,7 @@ test('a retention lock fails no run, and each series goes once it is free', asyn
   [locked, clock.shiftMs] = [[], clock.shiftMs + DAY_MS];
   await runs.tend(signal);
   expect(record.notes.pruneFailure).toBeUndefined();
-  expect(await copies({ keepsVersions: true })).toMatchObject({
+  expect(await copies({ keepsVersions: async () => true })).toMatchObject({
     leavesBackupsBy: new Date(DAY_MS).toJSON(),
     olderCopies: [{ kind: 'versions' }],
   });

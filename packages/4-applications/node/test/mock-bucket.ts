@@ -17,7 +17,8 @@ export interface MockBucket extends AsyncDisposable {
   readonly faults: ((response: ServerResponse) => void)[];
 }
 
-export async function mockBucket(): Promise<MockBucket> {
+/** @param root The path below which it is served */
+export async function mockBucket(root: string = ''): Promise<MockBucket> {
   const objects = new Map<string, Buffer>();
   const requests: IncomingMessage[] = [];
   const faults: MockBucket['faults'] = [];
@@ -26,7 +27,8 @@ export async function mockBucket(): Promise<MockBucket> {
     const fault = faults.shift();
     if (fault !== undefined) return fault(response);
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://127.0.0.1');
-    const key = decodeURIComponent(pathname.slice('/bucket/'.length));
+    if (!`${pathname}/`.startsWith(`${root}/bucket/`)) return response.writeHead(404).end();
+    const key = decodeURIComponent(pathname.slice(`${root}/bucket/`.length));
     if (request.method === 'PUT') objects.set(key, body);
     if (request.method === 'DELETE') objects.delete(key);
     if (request.method !== 'GET') return response.end();
@@ -47,7 +49,7 @@ export async function mockBucket(): Promise<MockBucket> {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/bucket/shop`,
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${root}/bucket/shop`,
     requests,
     faults,
     async [Symbol.asyncDispose]() {
@@ -73,5 +75,5 @@ function pageOf(objects: ReadonlyMap<string, Buffer>, query: URLSearchParams): s
     return `<Contents><Key>${text}</Key>${facts}</Contents>`;
   });
   const next = `<IsTruncated>${from + 2 < entries.length}</IsTruncated><NextContinuationToken>+=${from + 2}</NextContinuationToken>`;
-  return `<ListBucketResult><Prefix>${prefix}</Prefix>${next}${page.join('')}</ListBucketResult>`;
+  return `<ListBucketResult><Name>bucket</Name><Prefix>${prefix}</Prefix>${next}${page.join('')}</ListBucketResult>`;
 }

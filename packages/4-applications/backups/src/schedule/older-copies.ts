@@ -22,13 +22,13 @@ export async function olderCopies(context: CopiesContext): Promise<Omit<ErasureR
   const reports = answers.flatMap((each) => (each.reachable && (each.report['backups'] as BackupsReport)) || []);
   const { record, notes } = state;
   const own = { to: place?.store.name ?? reports[0]?.to ?? notes.to ?? null, cluster: record.folder };
-  const copies = formerCopies(state, own.to, place && (await foldersIn(place, state, storeSignal)));
+  const copies = formerCopies(state, own.to, place && (await foldersIn(place, storeSignal)));
   const isPruned = reports.length > 0 && notes.pruneFailure === undefined;
   if (!isPruned && record.lastPoint !== undefined) {
     const why = reports.length > 0 ? `pruning fails: ${notes.pruneFailure}` : 'no member takes backups any more';
     copies.push({ ...own, kind: 'not-pruned', reason: `the backups of this cluster are not deleted, since ${why}` });
   }
-  if (place?.store.keepsVersions === true) {
+  if ((await place?.store.keepsVersions?.(record.lastPoint?.path, storeSignal)) === true) {
     const reason = 'the bucket keeps versions of deleted objects, until a lifecycle rule ends them';
     copies.push({ ...own, kind: 'versions', reason });
   }
@@ -40,14 +40,8 @@ export async function olderCopies(context: CopiesContext): Promise<Omit<ErasureR
 }
 
 /** The folders of clusters; undefined if the store does not answer. */
-async function foldersIn(
-  { store }: BackupPlace,
-  { record }: BackupState,
-  signal: AbortSignal,
-): Promise<string[] | undefined> {
+async function foldersIn({ store }: BackupPlace, signal: AbortSignal): Promise<string[] | undefined> {
   try {
-    // Only the answer about an object shows whether the store keeps versions.
-    if (record.lastPoint !== undefined) await store.get(record.lastPoint.path, signal, { offset: 0, length: 1 });
     return (await store.list('', signal)).folders.filter((name) => CLUSTER_FOLDER.test(name));
   } catch {
     return undefined;

@@ -28,8 +28,12 @@ export interface ByteRange {
 export interface ObjectStore {
   /** The path or URL, for messages. */
   readonly name: string;
-  /** Whether an answer has shown that the store keeps deleted objects as versions. */
-  readonly keepsVersions?: boolean;
+  /**
+   * Resolves to whether the store is known to keep deleted objects as versions. It never rejects.
+   *
+   * @param samplePath An object to read if the store does not answer that question
+   */
+  keepsVersions?(samplePath: string | undefined, signal: AbortSignal): Promise<boolean>;
   /** Resolves once the object is durable. Nobody ever sees a part of it. */
   put(path: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
   /** Resolves to undefined if the object is missing. If it ends within the range or before it, fewer bytes come. */

@@ -19,7 +19,7 @@ test.each([
   [`https://shop.${PRIVATE_LINK}/a`, `https://shop.${PRIVATE_LINK}`, ['a']],
   ['https://bucket.t3.storage.example', 'https://bucket.t3.storage.example', []],
 ])('%s is in the bucket %s', (url, bucketUrl, prefix) => {
-  expect(parseBucketAddress(url)).toMatchObject({ bucketUrl, prefix });
+  expect(parseBucketAddress(url).forms[0]).toEqual({ bucketUrl, prefix });
 });
 
 test.each([

@@ -6,14 +6,16 @@ export interface BucketForm {
   readonly bucketUrl: string;
   /** The folders above the backups. */
   readonly prefix: readonly string[];
+  /** The name that a listing must have. It is set where a server that ignores the path would list another folder. */
+  readonly requiredName?: string;
 }
 
 /** Where in which bucket the backups are. */
-export interface BucketAddress extends BucketForm {
+export interface BucketAddress {
   /** The URL with the prefix, for messages. */
   readonly name: string;
-  /** The form with the bucket in the host name, if only the server can tell which form is right. */
-  readonly otherForm: BucketForm | undefined;
+  /** The most likely form comes first. If there are several, only the server can tell which is right. */
+  readonly forms: readonly [BucketForm, ...BucketForm[]];
 }
 
 /** Hosts that are known to begin with the name of a bucket. */
@@ -32,7 +34,7 @@ const REGIONS: readonly RegExp[] = [
   /[.-]([a-z]{2}(?:-gov)?-[a-z]+-\d+)(?:\.vpce)?\.amazonaws\.com(?:\.cn)?$/,
   /(?:^|\.)s3\.([a-z\d-]+)\.scw\.cloud$/,
 ];
-export const URL_FORMS = 'https://HOST/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX';
+export const URL_FORMS = 'https://HOST[/PATH]/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX';
 
 /**
  * Reads the URL of a bucket. No error repeats the URL, which may have a secret in it.
@@ -56,9 +58,16 @@ export function parseBucketAddress(text: string): BucketAddress {
   const [bucket, ...prefix] = parts;
   const isVirtual = VIRTUAL_HOSTS.some((host) => host.test(hostname));
   if (isVirtual || (bucket === undefined && !isPlain && BUCKET_AND_SERVICE.test(hostname)))
-    return { ...inHost, name, otherForm: undefined };
+    return { name, forms: [inHost] };
   if (bucket === undefined) throw refuse(`does not name a bucket, or lacks a prefix. Write ${URL_FORMS}`);
-  return { bucketUrl: `${origin}/${bucket}`, prefix, name, otherForm: isPlain ? undefined : inHost };
+  const inPath: BucketForm = { bucketUrl: `${origin}/${bucket}`, prefix };
+  // Supabase, and a gateway behind a proxy, serve S3 below a path.
+  const belowPath = prefix.map((requiredName, at): BucketForm => ({
+    bucketUrl: [inPath.bucketUrl, ...prefix.slice(0, at + 1)].join('/'),
+    prefix: prefix.slice(at + 1),
+    requiredName,
+  }));
+  return { name, forms: [inPath, ...(isPlain ? [] : [inHost]), ...belowPath] };
 }
 
 /** The region in a host name of AWS or Scaleway. The signer itself knows those of Backblaze and R2. */

@@ -1,5 +1,5 @@
 import type { ByteRange, Listing, ObjectStore, StoredObject } from '@flotilla/backups/internal';
-import { isFlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 import type { BucketCredentials } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type BucketAddress, type BucketForm, URL_FORMS } from './bucket-address.js';
@@ -12,8 +12,9 @@ const PAGE_BYTES_MAX = 8 * 1_048_576;
 const PAGE_ENTRIES = 1000;
 /** PUT and DELETE have no answer that matters. */
 const IGNORED_BYTES_MAX = 65_536;
-/** What a server may answer if it takes the bucket from the host name, and is asked for one in the path. */
-const OF_WRONG_FORM: readonly string[] = ['UnexpectedResponse', 'PermissionDenied', 'InvalidConfig'];
+const VERSIONING_BYTES_MAX = 65_536;
+/** What a server, or a proxy in front of it, may answer to a listing at a path that is not the bucket's. */
+const OF_WRONG_FORM: readonly string[] = ['UnexpectedResponse', 'PermissionDenied', 'InvalidConfig', 'Unauthorized'];
 
 export interface BucketOptions {
   /** Sent with each upload. */
@@ -25,13 +26,13 @@ export interface BucketOptions {
 /** Backups in an S3-compatible bucket. */
 export class BucketStore implements ObjectStore {
   readonly name: string;
-  keepsVersions = false;
-  /** It loses its other form with the first listing that succeeds. */
+  /** It keeps only the right form after the first listing that succeeds. */
   #address: BucketAddress;
   readonly #credentials: BucketCredentials;
   readonly #runtime: Runtime;
   readonly #options: BucketOptions;
   #hasAnswered = false;
+  #hasShownVersion = false;
 
   constructor(address: BucketAddress, credentials: BucketCredentials, runtime: Runtime, options: BucketOptions = {}) {
     this.name = address.name;
@@ -60,21 +61,36 @@ export class BucketStore implements ObjectStore {
   }
 
   async list(folder: string, signal: AbortSignal): Promise<Listing> {
-    const address = this.#address;
-    const { otherForm } = address;
-    const listAs = async (form: BucketForm): Promise<Listing> => {
-      const listing = await this.#list(form, folder, signal);
-      this.#address = { ...address, ...form, otherForm: undefined };
-      return listing;
-    };
-    try {
-      return await listAs(address);
-    } catch (error) {
-      if (otherForm === undefined || !isFlotillaError(error) || !OF_WRONG_FORM.includes(error.code)) throw error;
-      return await listAs(otherForm).catch((other: unknown) => {
-        throw error.code === 'UnexpectedResponse' ? other : error;
-      });
+    const errors: FlotillaError[] = [];
+    for (const form of this.#address.forms) {
+      try {
+        const listing = await this.#list(form, folder, signal);
+        this.#address = { name: this.name, forms: [form] };
+        return listing;
+      } catch (error) {
+        if (!isFlotillaError(error) || signal.aborted) throw error;
+        errors.push(error);
+        if (!OF_WRONG_FORM.includes(error.code)) break;
+      }
     }
+    // An answer that is not of S3 says the least about what is wrong.
+    throw errors.find(({ code }) => code !== 'UnexpectedResponse') ?? (errors[0] as FlotillaError);
+  }
+
+  async keepsVersions(samplePath: string | undefined, signal: AbortSignal): Promise<boolean> {
+    const answer = await this.#askForVersioning(signal).catch(() => '');
+    if (/<VersioningConfiguration[\s/>]/.test(answer))
+      return ['Enabled', 'Suspended'].includes(textOf(answer, 'Status') ?? '');
+    // The keys may lack the right to ask, or the server may not know the question.
+    if (samplePath !== undefined) await this.get(samplePath, signal, { offset: 0, length: 1 }).catch(() => undefined);
+    return this.#hasShownVersion;
+  }
+
+  async #askForVersioning(signal: AbortSignal): Promise<string> {
+    if (this.#address.forms.length > 1) await this.list('', signal);
+    const url = `${this.#address.forms[0].bucketUrl}?versioning`;
+    const { bytes } = await this.#send({ method: 'GET', url, name: this.name, bytesMax: VERSIONING_BYTES_MAX }, signal);
+    return new TextDecoder().decode(bytes);
   }
 
   async #list(form: BucketForm, folder: string, signal: AbortSignal): Promise<Listing> {
@@ -89,8 +105,8 @@ export class BucketStore implements ObjectStore {
       const { bytes, headers } = await this.#send({ method: 'GET', url, name, bytesMax: PAGE_BYTES_MAX }, signal);
       const xml = new TextDecoder().decode(bytes);
       if (!xml.includes('</ListBucketResult>')) throw malformed('is not a complete answer of S3');
-      if (isOfBucketInHost(form, textOf(xml, 'Name')) && this.#address.otherForm !== undefined)
-        throw malformed('is that of the bucket in the host name');
+      if (this.#address.forms.length > 1 && isOfOtherBucket(form, textOf(xml, 'Name')))
+        throw malformed('is that of another bucket');
       for (const entry of elementsOf(xml, 'Contents')) {
         const key = textOf(entry, 'Key');
         const size = Number(textOf(entry, 'Size'));
@@ -128,7 +144,9 @@ export class BucketStore implements ObjectStore {
     const patience = onRetry && { onRetry, hasAnswered: this.#hasAnswered };
     const answer = await sendToBucket(request, this.#credentials, this.#runtime, signal, patience);
     this.#hasAnswered = true;
-    this.keepsVersions ||= !['null', ''].includes(answer.headers.get('x-amz-version-id') ?? '');
+    // Cloudflare R2 keeps no versions, but gives each upload the id of one.
+    if (request.method !== 'PUT')
+      this.#hasShownVersion ||= !['null', ''].includes(answer.headers.get('x-amz-version-id') ?? '');
     return answer;
   }
 
@@ -139,7 +157,8 @@ export class BucketStore implements ObjectStore {
 }
 
 /** Whether a server has ignored the path of a listing. Its answer would then seem to be that of an empty folder. */
-function isOfBucketInHost({ bucketUrl }: BucketForm, listed: string | undefined): boolean {
+function isOfOtherBucket({ bucketUrl, requiredName }: BucketForm, listed: string | undefined): boolean {
+  if (requiredName !== undefined) return listed !== requiredName;
   const { hostname, pathname } = new URL(bucketUrl);
   return pathname !== '/' && pathname !== `/${listed}` && hostname.startsWith(`${listed}.`);
 }

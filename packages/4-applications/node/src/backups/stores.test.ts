@@ -15,6 +15,7 @@ import { BucketStore } from './bucket-store.js';
 
 const { signal } = new AbortController();
 const BYTES = Uint8Array.from({ length: 200_000 }, (_, at) => at % 251);
+const EMPTY_LISTING: MockBucket['faults'][number] = (response) => response.end('<ListBucketResult></ListBucketResult>');
 
 function folderStore(): ObjectStore {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-store-'));
@@ -25,8 +26,9 @@ function folderStore(): ObjectStore {
 /** Skips the waits between attempts. `expire` fires the time limits. */
 async function bucketStore(
   credentials: BucketCredentials = MOCK_KEYS,
+  root: string = '',
 ): Promise<{ store: BucketStore; bucket: MockBucket; expire: () => void }> {
-  const bucket = await mockBucket();
+  const bucket = await mockBucket(root);
   onTestFinished(async () => bucket[Symbol.asyncDispose]());
   const limits = new Set<() => void>();
   let skippedMs = 0;
@@ -50,6 +52,7 @@ async function bucketStore(
 describe.each([
   ['a folder', () => Promise.resolve(folderStore())],
   ['a bucket', async () => (await bucketStore()).store],
+  ['a bucket below a path', async () => (await bucketStore(MOCK_KEYS, '/storage/v1/s3')).store],
 ])('%s', (_, open) => {
   test('returns objects, their ranges, and nothing for a missing object', async () => {
     const store = await open();
@@ -213,23 +216,53 @@ test.each<[string, MockBucket['faults'][number]]>([
   ['ignores the path', (response) => response.end('<ListBucketResult><Name>127</Name></ListBucketResult>')],
 ])('the bucket is found in the host name of a server that %s', async (_, fault) => {
   const { bucket } = await bucketStore();
-  const address = parseBucketAddress(bucket.url);
-  const otherForm = { bucketUrl: new URL(bucket.url).origin, prefix: ['bucket', 'shop'] };
-  const store = new BucketStore({ ...address, otherForm }, MOCK_KEYS, manualRuntime());
-  bucket.faults.push(fault);
+  const { name, forms } = parseBucketAddress(bucket.url);
+  const inHostForm = { bucketUrl: new URL(bucket.url).origin, prefix: ['bucket', 'shop'] };
+  const store = new BucketStore({ name, forms: [forms[0], inHostForm] }, MOCK_KEYS, manualRuntime());
+  bucket.faults.push(fault, EMPTY_LISTING, EMPTY_LISTING);
   for (let times = 0; times < 2; times++) await store.list('', signal);
   const inHost = '/?list-type=2&delimiter=%2F&prefix=bucket%2Fshop%2F';
   expect(bucket.requests.slice(1).map(({ url }) => url)).toEqual([inHost, inHost]);
 });
 
-test('an answer with the id of a version shows that the bucket keeps versions', async () => {
+test('below a path, the refusal of the bucket is reported, and not the 404 of a shorter path', async () => {
+  const { store, bucket } = await bucketStore(MOCK_KEYS, '/s3');
+  bucket.faults.push((response) => response.writeHead(404).end(), refusal(403, 'InvalidAccessKeyId'));
+  await expect(store.list('', signal)).rejects.toMatchObject({ code: 'Unauthorized' });
+});
+
+test('a server that ignores the end of the path does not turn a folder into a bucket', async () => {
   const { store, bucket } = await bucketStore();
+  bucket.faults.push(refusal(403, 'AccessDenied'));
+  await expect(store.list('', signal)).rejects.toMatchObject({ code: 'PermissionDenied' });
+  expect(bucket.requests.at(-1)?.url).toMatch(/^\/bucket\/shop\?/);
+});
+
+const withVersion =
+  (id: string): MockBucket['faults'][number] =>
+  (response) =>
+    response.writeHead(200, { 'x-amz-version-id': id }).end();
+
+test.each([
+  ['<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>', true],
+  ['<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>', true],
+  ['<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"/>', false],
+])('for the answer %s, keepsVersions is %s', async (body, expected) => {
+  const { store, bucket } = await bucketStore();
+  bucket.faults.push(EMPTY_LISTING, (response) => response.end(body));
+  expect(await store.keepsVersions('a', signal)).toBe(expected);
+  expect(bucket.requests.at(-1)?.url).toBe('/bucket?versioning');
+});
+
+test('if the keys may not ask for versions, the id of a read counts, and that of an upload does not', async () => {
+  const { store, bucket } = await bucketStore();
+  await store.list('', signal);
+  bucket.faults.push(withVersion('7e6d'));
+  await store.put('a', BYTES, signal);
   for (const id of ['null', '3HL4kqtJ']) {
-    expect(store.keepsVersions).toBe(false);
-    bucket.faults.push((response) => response.writeHead(200, { 'x-amz-version-id': id }).end());
-    await store.get('a', signal);
+    bucket.faults.push(refusal(403, 'AccessDenied'), withVersion(id));
+    expect(await store.keepsVersions('a', signal)).toBe(id !== 'null');
   }
-  expect(store.keepsVersions).toBe(true);
 });
 
 test('a broken, a cut and a stalled answer are retried', async () => {

@@ -85,6 +85,8 @@ spec:
             - { name: FLOTILLA_LOG_FORMAT, value: json }
             # For commands that are typed in the container.
             - { name: FLOTILLA_ENDPOINTS, value: $(FLOTILLA_SEEDS) }
+            # Those commands take tenants out of a backup into temporary files, and only the volume can be written.
+            - { name: TMPDIR, value: /var/lib/flotilla }
           ports:
             - { name: peers, containerPort: 7101 }
             - { name: http, containerPort: 7201 }

@@ -1,5 +1,4 @@
 // What a restore of many tenants would do. Making the plan changes nothing.
-import { tmpdir } from 'node:os';
 import type { FlotillaClient } from '@flotilla/client';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import type { PendingMigration } from '@flotilla/machine';
@@ -24,6 +23,8 @@ export interface RestoreSource {
   readonly database: string;
   readonly backup: TenantBackup;
   readonly contents: BackupContents;
+  /** A folder with space for a few tenants. */
+  readonly scratch: string;
   readonly historyInFile: HistoryReader;
   readonly signal: AbortSignal;
 }
@@ -106,7 +107,7 @@ async function givenByTenant(
 
 /** Tenants that were last given the same migrations lack the same ones, so the smallest of them is read. */
 async function migrationsFor(
-  { backup, contents, historyInFile }: RestoreSource,
+  { backup, contents, scratch, historyInFile }: RestoreSource,
   keys: readonly string[],
   givenFor: (key: string) => GivenMigrations,
 ): Promise<PendingMigration[]> {
@@ -119,7 +120,7 @@ async function migrationsFor(
   }
   const pending = new Map<string, PendingMigration>();
   const sampled = Array.from(samples.values(), ({ key }) => key);
-  for await (const [key, extracted] of backup.files(contents, sampled, tmpdir())) {
+  for await (const [key, extracted] of backup.files(contents, sampled, scratch)) {
     if (extracted instanceof Error) continue;
     await using file = extracted;
     for (const each of migrationsLackedBy(file, givenFor(key), historyInFile))

@@ -1,5 +1,4 @@
 // Replaces many tenants by those of a backup. Each is replaced in one step, and a failure of one stops no other.
-import { tmpdir } from 'node:os';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { type FlotillaError, invalidArgument, isFlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import type { PendingMigration } from '@flotilla/machine';
@@ -32,7 +31,7 @@ export async function restoreTenants(
   plan: RestorePlan,
   listener: RestoreListener,
 ): Promise<void> {
-  const { backup, contents, signal } = source;
+  const { backup, contents, scratch, signal } = source;
   const running = new Set<Promise<void>>();
   let [failuresInARow, stop] = [0, undefined as FlotillaError | undefined];
   const restore = async (key: string, file: ExtractedFile): Promise<void> => {
@@ -52,7 +51,7 @@ export async function restoreTenants(
     const whole = plan.keys.filter((key) => contents.tenants.get(key) !== undefined);
     for (const key of plan.keys)
       if (contents.tenants.get(key) === undefined) listener.failed(key, backup.damageOf(key));
-    for await (const [key, file] of backup.files(contents, whole, tmpdir())) {
+    for await (const [key, file] of backup.files(contents, whole, scratch)) {
       if (file instanceof Error) {
         listener.failed(key, file);
         continue;

@@ -1,8 +1,8 @@
-import { tmpdir } from 'node:os';
 import { aborted, limitExceeded } from '@flotilla/errors/internal';
 import { type BackupParts, backupParts } from '@flotilla/kv/internal/backup';
 import { BackupInput, type ChosenPoint } from '@flotilla/node/internal/server';
 import { type RestoreProgress, type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
+import { type TemporaryFolder, temporaryFolderFor } from './temporary-folder.js';
 
 /** The selected pairs are held in memory. */
 const SELECTED_BYTES_MAX = 1_073_741_824;
@@ -40,17 +40,18 @@ export class SavedPairs implements AsyncDisposable {
   readonly name: string;
   readonly #from: BackupInput | ChosenPoint;
   readonly #reading: Reading;
+  readonly #folder: TemporaryFolder;
 
-  private constructor(name: string, from: BackupInput | ChosenPoint, reading: Reading) {
-    this.name = name;
+  private constructor(source: string | ChosenPoint, from: BackupInput | ChosenPoint, reading: Reading) {
+    this.name = typeof source === 'string' ? source : source.name;
+    this.#folder = temporaryFolderFor(source);
     this.#from = from;
     this.#reading = reading;
   }
 
   /** Rejects as `BackupInput.open` does. */
   static async open(source: string | ChosenPoint, reading: Reading): Promise<SavedPairs> {
-    if (typeof source !== 'string') return new SavedPairs(source.name, source, reading);
-    return new SavedPairs(source, await BackupInput.open(source), reading);
+    return new SavedPairs(source, typeof source === 'string' ? await BackupInput.open(source) : source, reading);
   }
 
   /** Rejects as `backupParts` does, and with LimitExceeded. */
@@ -88,12 +89,14 @@ export class SavedPairs implements AsyncDisposable {
   #parts({ prefixes, isFollowed = false }: Wanted): BackupParts {
     const onProgress = (doneBytes: number, totalBytes: number | undefined): void =>
       this.#reading.onProgress?.({ stage: 'reading', doneBytes, totalBytes });
-    if (this.#from instanceof BackupInput) return this.#from.parts(onProgress, isFollowed ? tmpdir() : undefined);
+    if (this.#from instanceof BackupInput)
+      return this.#from.parts(onProgress, isFollowed ? this.#folder.path : undefined);
     return backupParts(this.#from.bytes({ prefixes, wantsPages: () => false, onProgress }), this.name);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#from instanceof BackupInput) await this.#from[Symbol.asyncDispose]();
+    this.#folder[Symbol.dispose]();
   }
 }
 

@@ -1,4 +1,3 @@
-import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
@@ -19,6 +18,7 @@ import {
 import { PLACE_HELP, withPointOptions, withUndoOption } from '../backup/restore-flags.js';
 import { loadHistoryReader } from '../backup/history-reader.js';
 import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js';
+import { temporaryFolderFor } from '../backup/temporary-folder.js';
 import {
   keyWords,
   prepareUndo,
@@ -83,7 +83,8 @@ function copyFrom(file: string, given: string | undefined, options: CopyFromOpti
       return prepared !== undefined;
     };
     const { baseline, sourceKey } = options;
-    const how = { from, baseline, sourceKey, scratch: tmpdir(), historyInFile: await loadHistoryReader() };
+    using folder = temporaryFolderFor(from);
+    const how = { from, baseline, sourceKey, scratch: folder.path, historyInFile: await loadHistoryReader() };
     const copied = await withPointProgress(from, options, (onProgress, clearProgress) =>
       copyFileToTenant(
         callerPartsOf(client),

@@ -12,6 +12,7 @@ import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js'
 import { marksOfRuns, RestoreJournal, type RestoreRun, type UnfinishedRestore } from '../backup/restore-journal.js';
 import { planRestore, type RestorePlan, type RestoreSource } from '../backup/restore-plan.js';
 import { restoreTenants } from '../backup/restore-tenants.js';
+import { temporaryFolderFor } from '../backup/temporary-folder.js';
 import { selectionOf, type SelectionOptions } from '../backup/tenant-selection.js';
 import { prepareUndo, undoCommand, undoJson, undoLines, type UndoOptions } from '../backup/undo-point.js';
 import { interruption } from '../cli/connection.js';
@@ -67,11 +68,13 @@ async function restore(
   const request = JSON.stringify([location, options.at, options.cluster]);
   const from = await sourceFor(location, options, client, last?.request === request ? last : undefined);
   const signal = interruption();
+  using folder = temporaryFolderFor(from);
+  const scratch = folder.path();
   const backup = new TenantBackup(from, { signal });
   const contents = await backup.contents([recordsPrefixOf(database)]);
   const { clusterId: cluster, time: timeMs } = contents.head;
   const continued = last?.cluster === cluster && last.timeMs === timeMs ? last : undefined;
-  const source = { client, database, backup, contents, signal, historyInFile: await loadHistoryReader() };
+  const source = { client, database, backup, contents, scratch, signal, historyInFile: await loadHistoryReader() };
   const earlierRuns = continued?.runs ?? [];
   const marks = await marksOfRuns(
     client,

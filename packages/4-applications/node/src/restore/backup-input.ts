@@ -56,12 +56,12 @@ export class BackupInput implements AsyncDisposable {
   /**
    * The parts of the backup. Rejects as `backupParts` does, and with StorageFailed.
    *
-   * @param spoolFolder Where a stream or the point of a bucket is copied while it is read, for the next pass
+   * @param spoolFolder Says where a stream or the point of a bucket is copied while it is read, for the next pass
    */
-  parts(onBytes: OnBytes, spoolFolder?: string): BackupParts {
+  parts(onBytes: OnBytes, spoolFolder?: () => string): BackupParts {
     const isLocal = this.#isFile || this.#point?.isInBucket === false;
     const read = this.#chunks(onBytes);
-    const chunks = isLocal || spoolFolder === undefined ? read : this.#spooled(read, spoolFolder);
+    const chunks = isLocal || spoolFolder === undefined ? read : this.#spooled(read, spoolFolder());
     return backupParts(gunzipped(chunks, this.#name), this.#name);
   }
 

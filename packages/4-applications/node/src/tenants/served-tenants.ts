@@ -79,7 +79,7 @@ export function servedDatabases(client: FlotillaClient, files: MemberFiles, logg
           from: path,
           baseline,
           pointTaker: point ? client : undefined,
-          scratch,
+          scratch: () => scratch,
           historyInFile,
           mayReplace,
         };

@@ -51,8 +51,8 @@ export interface TenantSource {
   readonly baseline: number;
   /** For a backup: the key of the tenant in it, if that is another one. */
   readonly sourceKey?: InstanceKey | undefined;
-  /** For a backup: a folder with space for the tenant. */
-  readonly scratch: string;
+  /** Called only for a backup. Returns a folder with space for the tenant. */
+  readonly scratch: () => string;
   /** Whether its database is known to set timers. */
   readonly setsTimers: boolean;
   /** Called while a point is read. */
@@ -93,7 +93,7 @@ export async function copyFileToTenant(
     return await copyPlainFile(parts, key, { ...source, from }, options);
   const wanted = sourceKey === undefined ? key : checkTenantKey(chosenKey(sourceKey), databaseOf(key));
   const backup = new TenantBackup(from, { signal: options.signal, onProgress });
-  await using file = await backup.file(wanted, scratch);
+  await using file = await backup.file(wanted, scratch());
   const pending = migrationsLackedBy(file, await givenMigrations(parts, key, options), source.historyInFile);
   if (!(await source.mayReplace(pending))) return undefined;
   return await restoreExtracted(parts, key, { file, backupName: backup.name, isTrialCopy: wanted !== key }, options);

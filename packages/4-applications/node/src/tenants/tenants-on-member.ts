@@ -91,7 +91,7 @@ export function tenantsOnMember(
           baseline,
           sourceKey,
           pointTaker: point ? connected : undefined,
-          scratch: files.scratch,
+          scratch: () => files.scratch,
           setsTimers: setsTimers(database.runner.code.release),
           historyInFile: database.runner.code.historyInFile,
           async mayReplace(pending: readonly PendingMigration[]): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { statfsSync, writeFileSync } from 'node:fs';
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { freePort, smallDisk, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test, type TestContext } from 'vitest';
@@ -93,7 +93,7 @@ test('a migration that has no room stops only its tenant, and leaves it as it wa
   const of = (key: string) => members[0]!.of(key, { timeoutMs: 100_000 });
   await Promise.all([of('large').add(70_000_000), of('small').add(10)]);
   await start(0, { migrations: [...NOTES.migrations, 'CREATE TABLE files AS SELECT randomblob(text) FROM notes'] });
-  await expect(of('large').count()).rejects.toMatchObject({ code: 'InvalidConfig' });
+  await expect(of('large').count()).rejects.toMatchObject({ code: 'QuotaExceeded' });
   expect(await of('small').add('next')).toBe(2);
   await start(0);
   expect(await of('large').count()).toBe(1);
@@ -114,8 +114,32 @@ test('the reserve is closed to new tenants, and its last half to migrations', as
   await expect(of('new').add(1)).rejects.toMatchObject({ code: 'QuotaExceeded' });
   await deployWithFree(50);
   await of('a').run('DELETE FROM notes');
-  await expect(of('b').count()).rejects.toMatchObject({ code: 'InvalidConfig' });
+  await expect(of('b').count()).rejects.toMatchObject({ code: 'QuotaExceeded' });
   expect(await members[0]!.remove('b')).toBe(true);
+});
+
+test('a full disk is not a bad migration, and followed queries go on once there is space', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, start, reports } = await tenantCluster(1, { numGroups: 1 }, [`${disk.path}/data`]);
+  const of = (key: string) => members[0]!.of(key, { timeoutMs: 100_000 });
+  await of('old').add(1);
+  // SQLite itself ends this migration, since a run may take only a third of the free space.
+  await start(0, { migrations: [...NOTES.migrations, 'CREATE TABLE files AS SELECT zeroblob(25000000)'] });
+  await of('first').add(1);
+  leaveFree(disk, 50);
+  await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
+  const noSpace = { code: 'QuotaExceeded', details: { quota: 'disk' } };
+  await expect(of('new').add(1)).rejects.toMatchObject(noSpace);
+  const firstCounts = Promise.all(
+    ['old', 'new'].map(async (key) => {
+      for await (const count of members[0]!.follow(key, { query: 'count' })) return count;
+      return undefined;
+    }),
+  );
+  for (const call of [() => of('old').count(), () => of('old').add(2)])
+    await expect(call()).rejects.toMatchObject(noSpace);
+  rmSync(`${disk.path}/50`);
+  expect(await firstCounts).toEqual([1, 0]);
 });
 
 test('one low disk of three keeps no tenant from its migration', async (context) => {

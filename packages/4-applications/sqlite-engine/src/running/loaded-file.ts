@@ -18,7 +18,7 @@ import type { PlainConnection } from '../connection/plain-connection.js';
 import { TenantConnection } from '../connection/tenant-connection.js';
 import { rebuildFile, type SourceChecks } from '../files/rebuild-file.js';
 import { checksumsOf } from './open-tenant.js';
-import { aboveLimit, SQLITE_FULL } from './size-limit.js';
+import { aboveLimit, isMigrationFull, SQLITE_FULL } from './size-limit.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
 /**
@@ -97,6 +97,8 @@ function migrate(connection: PlainConnection, migrations: TenantMigrations, spec
     connection.ownScript('PRAGMA ignore_check_constraints = OFF');
     migrations.run(connection, 'the file', spec);
   } catch (error) {
+    // This connection has no limit of its own.
+    if (isMigrationFull(error)) throw noSpace('disk', 0, 0);
     if (!isFlotillaError(error, 'InvalidConfig')) throw error;
     throw unusable(
       `${error.details.key} ${error.details.reason}. If the file has some migrations already, say how many with baseline`,

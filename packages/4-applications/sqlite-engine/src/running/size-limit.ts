@@ -1,4 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { diskSpaceNow } from '@flotilla/storage-node/internal';
 import { noSpace, PAGE_BYTES, RESERVE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
 import { resultCodeOf } from '../connection/node-sqlite.js';
@@ -9,6 +9,11 @@ export const SQLITE_FULL = 13;
 /** Whether a connection has failed at its `max_page_count`, or because the disk has no space for its WAL. */
 export function isFull(failure: FlotillaError): boolean {
   return resultCodeOf(failure.cause) === SQLITE_FULL;
+}
+
+/** Whether a migration has failed in that way. */
+export function isMigrationFull(error: unknown): boolean {
+  return isFlotillaError(error, 'InvalidConfig') && isFlotillaError(error.cause) && isFull(error.cause);
 }
 
 /** SQLite gives one error for a full disk and for its own limits, and the last measurement may be a second old. */

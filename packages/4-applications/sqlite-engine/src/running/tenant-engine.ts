@@ -2,7 +2,14 @@ import { dirname } from 'node:path';
 import { isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { type FileShape, type LoadSpec, type RunSpec, tenantName, type VacuumSpec } from '@flotilla/tenants/internal';
+import {
+  type FileShape,
+  type LoadSpec,
+  noSpace,
+  type RunSpec,
+  tenantName,
+  type VacuumSpec,
+} from '@flotilla/tenants/internal';
 import type { Migration } from '../schema-changes/migration-files.js';
 import type { TenantConnection } from '../connection/tenant-connection.js';
 import { migratedInMemory } from './empty-database.js';
@@ -13,7 +20,7 @@ import { type OpenLimits, OpenTenants } from './open-tenants.js';
 import { BATCH, type Batch, runBatch } from './call-batch.js';
 import { migrateAndCompare } from './schema-comparison.js';
 import { SharedRuns } from './shared-runs.js';
-import { isDiskFull, isFull } from './size-limit.js';
+import { isDiskFull, isFull, isMigrationFull } from './size-limit.js';
 import { outcomeWhenFull, type TenantFunctions } from './tenant-calls.js';
 import { TenantMigrations } from './tenant-migrations.js';
 
@@ -95,6 +102,7 @@ export class TenantEngine {
         const ran = run.call(this, { ...batch, begin: (index) => begin((present = index)) });
         return callerReaders === undefined ? ran : { ...ran, callerReaders: [...callerReaders] };
       } catch (error) {
+        if (isMigrationFull(error) && isDiskFull(dirname(this.#settings.scratch))) throw noSpace('disk', 0, 0);
         if (present < 0 || !isFlotillaError(error) || !isFull(error)) throw error;
         if (present === 0) {
           const isDisk = isDiskFull(dirname(this.#settings.scratch));

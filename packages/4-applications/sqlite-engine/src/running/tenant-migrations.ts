@@ -59,7 +59,7 @@ export class TenantMigrations {
         const reason =
           connection.failure === undefined
             ? (cause as Error).message
-            : 'it needs more space than the disk or twice tenantBytesMax';
+            : "it needs more than twice tenantBytesMax, or more than a third of the disk's free space";
         const alike = unknown.find((ran) => ran.schemaChanges.some((change) => schemaChanges.includes(change)));
         const advice =
           alike &&

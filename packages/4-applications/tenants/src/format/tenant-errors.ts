@@ -46,3 +46,9 @@ export function nameOfDatabase(name: string): FlotillaError<'InvalidConfig'> {
     `${shown(name)} has tenants, so it cannot be a typed machine. Choose another name, or deploy the database again and remove them`,
   );
 }
+
+/** The migration itself may be right, so this is not InvalidConfig. */
+export function noSpaceToMigrate(key: string, cause: FlotillaError<'QuotaExceeded'>): FlotillaError<'QuotaExceeded'> {
+  const message = `the disk of a member has no space to migrate ${tenantName(key)}; nothing was changed. Free some space, or enlarge that disk. The migration then runs by itself`;
+  return new FlotillaError('QuotaExceeded', { message, details: cause.details, cause });
+}

@@ -1,7 +1,15 @@
 // How the jobs that wait for one tenant are done together.
 import { toHex } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
-import { exceedsWriteBudget, isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import {
+  exceedsWriteBudget,
+  type FlotillaError,
+  isFlotillaError,
+  overloaded,
+  reasonOf,
+  toFlotillaError,
+  withOutcome,
+} from '@flotilla/errors/internal';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
@@ -37,7 +45,11 @@ export async function runQueries(
     }
   } catch (error) {
     const refusal = refusalOf(error);
-    for (const job of jobs) job.answer(refusal);
+    for (const job of jobs) {
+      // A refusal would end a followed query. After Overloaded, its follower asks again until there is space.
+      if (job.isFollowed === true && lacksSpace(error)) job.fail(overloaded('disk', 0, { message: reasonOf(error) }));
+      else job.answer(refusal);
+    }
     return [];
   }
   for (const [at, [outcome]] of run.outcomes.entries()) queries[at]?.answer(outcome, notesOf(run, at));
@@ -106,7 +118,7 @@ async function runAndLog<T>(
   return await log(alone);
 }
 
-export function lacksSpace(error: unknown): boolean {
+export function lacksSpace(error: unknown): error is FlotillaError<'QuotaExceeded'> {
   return isFlotillaError(error, 'QuotaExceeded') && error.outcome !== 'unknown';
 }
 

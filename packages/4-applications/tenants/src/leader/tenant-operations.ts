@@ -1,10 +1,10 @@
 import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership, servicesOf, type WriteBudget } from '@flotilla/cluster/internal';
-import { invalidConfig, invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { invariant, isFlotillaError, notReady } from '@flotilla/errors/internal';
 import type { Deploys, MigrationList, TenantWork, WorkFacts } from '@flotilla/machine/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { FailedMigrations } from '../deploys/failed-migrations.js';
-import { nameOfMachine, tenantName } from '../format/tenant-errors.js';
+import { nameOfMachine, noSpaceToMigrate } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
@@ -284,19 +284,17 @@ export class TenantOperations {
 
   async #migrate(tenant: PreparedTenant): Promise<void> {
     const begunAt = this.#member.runtime.now();
-    using ran = await this.query(tenant, []);
+    const attempt = { version: tenant.record?.version ?? 0, schema: tenant.wanted.schema };
+    this.checkLeads(tenant.group);
+    this.failedMigrations.checkDue(tenant.key, attempt);
     try {
+      using ran = await this.query(tenant, []);
       if (!(await ran.log({}))) throw changedMeanwhile();
     } catch (cause) {
       if (!isFlotillaError(cause, 'QuotaExceeded')) throw cause;
-      const reason = `the disk of a member has no space to migrate ${tenantName(tenant.key)}. Free some space, or enlarge that disk`;
-      const error = invalidConfig('migrations', reason, { cause });
-      this.failedMigrations.note(
-        tenant,
-        { version: tenant.record?.version ?? 0, schema: tenant.wanted.schema },
-        error,
-        begunAt,
-      );
+      const error = noSpaceToMigrate(tenant.key, cause);
+      // Otherwise each call would run the whole migration again.
+      this.failedMigrations.note(tenant, attempt, error, begunAt);
       throw error;
     }
   }

@@ -127,10 +127,18 @@ function isWellFormed(update: Uint8Array): boolean {
   );
 }
 
-/** A row that Yjs cannot apply in full must stop neither the pages nor compaction. */
-export function applyRow(doc: Y.Doc, data: Uint8Array, origin?: unknown): void {
+/**
+ * One transaction takes them all, since each transaction goes through all authors that the document has ever had.
+ * A row that Yjs cannot apply in full must stop neither the pages nor compaction.
+ */
+export function applyRows(doc: Y.Doc, rows: readonly Uint8Array[], origin?: unknown): void {
+  const applyAll = (): void => rows.forEach((row) => skippingDamage(() => Y.applyUpdate(doc, row)));
+  skippingDamage(() => doc.transact(applyAll, origin));
+}
+
+function skippingDamage(apply: () => void): void {
   try {
-    Y.applyUpdate(doc, data, origin);
+    apply();
   } catch (error) {
     console.error(`The rest of an update is left out: ${String(error)}`);
   }
@@ -170,10 +178,11 @@ function takeParts(db: Database, { name }: Upload): Uint8Array[] {
 function compact(db: Database, upTo: number): void {
   const rows = db
     .prepare<{ data: Uint8Array }>('SELECT data FROM updates WHERE id <= ? AND data IS NOT NULL ORDER BY id')
-    .all(upTo);
+    .all(upTo)
+    .map(({ data }) => data);
   if (rows.length < 2) return;
   const doc = new Y.Doc();
-  for (const { data } of rows) applyRow(doc, data);
+  applyRows(doc, rows);
   db.prepare('DELETE FROM updates WHERE id < ?').run(upTo - KEPT_STAMPS);
   db.prepare('UPDATE updates SET data = NULL WHERE id < ? AND data IS NOT NULL').run(upTo);
   db.prepare('UPDATE updates SET data = ?, isSnapshot = 1 WHERE id = ?').run(Y.encodeStateAsUpdate(doc), upTo);

@@ -10,12 +10,11 @@ export function bindText(area: HTMLTextAreaElement, text: Y.Text, onCursor: (cur
   area.value = asShown(text.toJSON());
   text.observe(({ delta, transaction }) => {
     if (transaction.local) return;
-    let index = 0;
-    for (const { retain = 0, delete: deleted = 0, insert } of delta) {
-      const inserted = typeof insert === 'string' ? asShown(insert) : '';
-      if (retain === 0) area.setRangeText(inserted, index, index + deleted, 'preserve');
-      index += retain + inserted.length;
-    }
+    const { selectionStart, selectionEnd, selectionDirection, scrollLeft, scrollTop } = area;
+    // Each change of a textarea takes as long as its whole text, and one update may have thousands of edits.
+    area.value = asShown(text.toJSON());
+    area.setSelectionRange(indexAfter(delta, selectionStart), indexAfter(delta, selectionEnd), selectionDirection);
+    area.scrollTo(scrollLeft, scrollTop);
   });
 
   // A relative position stays at its letter while others edit the text before it.
@@ -31,6 +30,18 @@ export function bindText(area: HTMLTextAreaElement, text: Y.Text, onCursor: (cur
     });
     moved();
   };
+}
+
+/** Where a position is after the edits of others. It stays in front of text that is inserted right at it. */
+function indexAfter(delta: Y.YTextEvent['delta'], position: number): number {
+  let index = 0;
+  for (const { retain = 0, delete: deleted = 0, insert } of delta) {
+    if (index >= position) break;
+    const inserted = typeof insert === 'string' ? insert.length : 0;
+    position += inserted - Math.min(deleted, position - index);
+    index += retain + inserted;
+  }
+  return position;
 }
 
 /** A textarea would drop the \r of \r\n, and all later indexes would be off. */

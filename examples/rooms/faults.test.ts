@@ -109,6 +109,7 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     for (const member of rooms.members) await member.end('SIGKILL');
     await ada.getByText('Offline', { exact: true }).waitFor();
     await expectList([ada], 'online', []);
+    for (const old of ['#editor.old', '#notes.old']) await ada.locator(old).waitFor({ state: 'attached' });
 
     await post(ada, 'on the train');
     await ada.getByText('on the train (not saved yet)').waitFor();
@@ -123,6 +124,16 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     await expectText([bob], 'offline');
     await expectList([ada, bob], 'notes', ['ada: on the train']);
     await expectList([ada, bob], 'online', ['ada', 'bob']);
+    expect(await ada.locator('.old').count()).toBe(0);
+
+    // During a composition, the page does not learn of the removal before it has tried to save.
+    await ada.getByLabel('Document').dispatchEvent('compositionstart');
+    await rooms.client.machine('document').remove('lobby');
+    await write(ada, '!');
+    await ada.getByText('Loading…').waitFor();
+    await ada.getByLabel('Document').dispatchEvent('compositionend');
+    await expectText([ada], '');
+    expect(await ada.locator('#unsaved pre').textContent()).toBe('offline!');
   });
 
   test('the edit of another user leaves a word of an input method, and imported carriage returns, as they are', async () => {

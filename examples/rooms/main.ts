@@ -7,12 +7,11 @@ import { goOnline, type Tab } from './online.ts';
 import type { Login } from './server.ts';
 import { DocumentSync, type SyncState } from './sync.ts';
 import { WallSocket } from './wall-socket.ts';
-import type { FromWall } from './wall.ts';
+import { type FromWall, NOTE_LENGTH_MAX, NOTES_MAX } from './wall-messages.ts';
 
 const TYPING_MS = 2_000;
 /** Typing clears a notice only after this time, so that a user who is typing can read it. */
 const NOTICE_MS = 10_000;
-const NOTES_SHOWN = 200;
 
 const area = find<HTMLTextAreaElement>('textarea');
 let sync: DocumentSync | undefined;
@@ -66,7 +65,13 @@ async function showDocument({ room, user, servers }: Login): Promise<never> {
     drawCursors();
     find('#notice').textContent = await sync.run();
     noticeShownAt = Date.now();
+    if (sync.hasUnsavedEdits) keepForCopying(area.value);
   }
+}
+
+function keepForCopying(text: string): void {
+  find('#unsaved').hidden = false;
+  find('#unsaved').append(Object.assign(document.createElement('pre'), { textContent: text }));
 }
 
 function hasUnsavedWork(): boolean {
@@ -76,6 +81,7 @@ function hasUnsavedWork(): boolean {
 function showState(state: typeof syncState): void {
   syncState = state;
   area.readOnly = state === 'loading' || state === 'failed';
+  find('#editor').classList.toggle('old', state === 'offline' || state === 'failed');
   find('#state').textContent = stateText();
 }
 
@@ -89,7 +95,9 @@ function stateText(): string {
 function showWall({ walls }: Login): WallSocket {
   const [list, typing, input] = [find('#notes'), find('#typing'), find<HTMLInputElement>('input')];
   let typingTimer: ReturnType<typeof setTimeout> | undefined;
+  let lastHeard = '';
   const showMessage = (message: FromWall): void => {
+    lastHeard = `It was last heard at ${new Date().toLocaleTimeString()}.`;
     if (message.kind === 'typing') {
       typing.textContent = `${message.user} is typing`;
       clearTimeout(typingTimer);
@@ -97,14 +105,17 @@ function showWall({ walls }: Login): WallSocket {
     } else if (message.kind !== 'pong') {
       const earlier = message.kind === 'all' ? [] : Array.from(list.children);
       const items = message.notes.map(({ user, text }) => listItem(`${user}: ${text}`));
-      list.replaceChildren(...[...earlier, ...items].slice(-NOTES_SHOWN));
+      list.replaceChildren(...[...earlier, ...items].slice(-NOTES_MAX));
+      find('#wall-limit').textContent =
+        list.children.length < NOTES_MAX ? '' : `The wall keeps only the newest ${NOTES_MAX} notes.`;
       input.disabled = false;
     }
   };
   const socket = new WallSocket(walls, showMessage, {
     onChange() {
       find('#unconfirmed').replaceChildren(...socket.unconfirmed.map((text) => listItem(`${text} (not saved yet)`)));
-      find('#wall-state').textContent = socket.isConnected ? '' : 'The wall is not connected.';
+      find('#wall-state').textContent = socket.isConnected ? '' : `The wall is not connected. ${lastHeard}`;
+      list.classList.toggle('old', !socket.isConnected);
       showState(syncState);
     },
     onRefused(text) {
@@ -118,9 +129,11 @@ function showWall({ walls }: Login): WallSocket {
   input.oninput = () => socket.send({ kind: 'typing' });
   find('form').onsubmit = (event) => {
     event.preventDefault();
-    const isTaken = socket.post(input.value);
-    find('#wall-notice').textContent = isTaken ? '' : 'Too many notes wait to be saved.';
-    if (isTaken) input.value = '';
+    const [notice, { length }] = [find('#wall-notice'), input.value];
+    if (length > NOTE_LENGTH_MAX)
+      notice.textContent = `A note has at most ${NOTE_LENGTH_MAX} characters, not ${length}.`;
+    else if (!socket.post(input.value)) notice.textContent = 'Too many notes wait to be saved.';
+    else notice.textContent = input.value = '';
   };
   return socket;
 }

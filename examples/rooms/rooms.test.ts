@@ -22,6 +22,19 @@ test.skipIf(findChromium() === undefined)(
     await post(bob, MARKUP);
     await expectList([ada, bob], 'notes', [`bob: ${MARKUP}`]);
 
+    const tooLong = 'x'.repeat(300);
+    await bob.getByLabel('Note').focus();
+    await bob.keyboard.insertText(tooLong);
+    await bob.keyboard.press('Enter');
+    await bob.locator('#wall-notice', { hasText: '200' }).waitFor();
+    expect(await bob.getByLabel('Note').inputValue()).toBe(tooLong);
+
+    // The edits of another user move a cursor along with its letter.
+    await write(bob, '> ', 'Home');
+    await expectText([ada], '> <b> sea');
+    await ada.keyboard.type('l');
+    await expectText([ada, bob], '> <b> seal');
+
     await Promise.all([ada, bob].map(saved));
     await rooms.client.machine('document').remove('lobby');
     await expectText([ada, bob], '');

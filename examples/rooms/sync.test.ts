@@ -251,6 +251,24 @@ test('text that is replaced again and again does not fill the document', async (
   expect((await open('replaced')).text.length).toBe(120_000);
 });
 
+test('a backlog of edits is saved in pushes of one part each, so no merge grows with the backlog', async () => {
+  const editor = await open('backlog');
+  for (let count = 0; count < 20_000; count++) editor.text.insert(0, 'x');
+  await editor.saved();
+  const rows = (await documents.of('backlog').after(START, 0)) ?? [];
+  expect(rows.length).toBeLessThan(10);
+  expect(rows.filter(({ size, isSnapshot }) => isSnapshot || size > document.PART_BYTES)).toEqual([]);
+  expect((await open('backlog')).text.length).toBe(20_000);
+});
+
+test('a page applies all rows of an answer in one transaction', async () => {
+  for (const text of 'abc') await documents.of('at once').push(START, updateWith(text));
+  const sync = new DocumentSync(documents, 'at once', () => undefined);
+  const first = new Promise((resolve) => sync.doc.once('update', () => resolve(sync.doc.getText().length)));
+  sync.run().catch(() => undefined);
+  expect(await first).toBe(3);
+});
+
 test('a page is loaded although another user never pauses', async () => {
   const editor = await open(
     'busy',

@@ -2,7 +2,7 @@
 import { isFlotillaError, type Tenants } from 'flotilla/client';
 import * as Y from 'yjs';
 import type * as Document from './document.ts';
-import { applyRow, joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYTES } from './document.ts';
+import { applyRows, joinBytes, PART_BYTES, PARTS_MAX, type Piece, type Progress, RESULT_BYTES } from './document.ts';
 
 const RETRY_MS = 1_000;
 /** If no result has come this long after a write, the page asks whether a restore has taken that write. */
@@ -15,6 +15,8 @@ const READ_AGAIN_MS = 5_000;
 const ENDS_OF_READING = new Set(['PermissionDenied', 'Shutdown', 'Unauthorized']);
 /** The page may no longer write, or the tenant is full. */
 const ENDS_OF_WRITING = new Set(['PermissionDenied', 'QuotaExceeded']);
+/** The time of `Y.mergeUpdates` grows much faster than the number of its updates. */
+const MERGED_AT_ONCE = 32;
 const REPLACED = 'The document was restored or removed.';
 
 export type SyncState = 'loading' | 'offline' | 'saving' | 'saved';
@@ -117,41 +119,43 @@ export class DocumentSync {
 
   /** @param checked The write that the query has found in the tenant */
   #apply(pieces: readonly Piece[], checked: Document.Mark | undefined): void {
+    const rows: Uint8Array[] = [];
     for (const piece of pieces) {
       const { id, stamp, isSnapshot, size } = piece;
       const [first = piece] = this.#pieces;
       const all = [...this.#pieces.splice(0), piece];
       // The half-read row was compacted or restored meanwhile. The next query starts at the beginning of a row.
-      if (first.stamp !== stamp || first.isSnapshot !== isSnapshot) return;
-      const update = joinBytes(all.map(({ data }) => data));
-      if (update.length < size) {
+      if (first.stamp !== stamp || first.isSnapshot !== isSnapshot) break;
+      if (bytesOf(all) < size) {
         this.#pieces = all;
-        return;
+        break;
       }
+      const update = joinBytes(all.map(({ data }) => data));
       const { written } = this.#progress;
       // If a push has succeeded meanwhile, the tenant has checked the stamps before they expired.
       if (piece.mustCompare && written === checked && !this.#isContainedIn(update)) return this.#end(REPLACED);
-      applyRow(this.doc, update, this);
+      rows.push(update);
       const hasReadWrite = written === checked && (written?.id ?? 0) <= id;
       this.#progress = { read: { id, stamp }, written: hasReadWrite ? undefined : written };
     }
+    if (rows.length > 0) applyRows(this.doc, rows, this);
   }
 
   /** Whether a snapshot has all insertions and deletions of `doc`, apart from the unsaved ones. */
   #isContainedIn(snapshot: Uint8Array): boolean {
     const stored = new Y.Doc();
-    for (const update of [snapshot, ...this.#unsent]) Y.applyUpdate(stored, update);
+    applyRows(stored, [snapshot, ...this.#unsent]);
     const before = Y.snapshot(stored);
     Y.applyUpdate(stored, Y.encodeStateAsUpdate(this.doc));
     return Y.equalSnapshots(before, Y.snapshot(stored));
   }
 
-  /** One push is in flight. What the user types meanwhile, or offline, is merged into the next push. */
+  /** One push is in flight. What the user types meanwhile, or offline, is merged into the next pushes. */
   async #save(): Promise<void> {
     try {
       while (this.#unsent.length > 0 && this.#endReason === undefined) {
-        const [count, progress] = [this.#unsent.length, this.#progress];
-        const written = await this.#push(Y.mergeUpdates(this.#unsent));
+        const [count, progress] = [countForPush(this.#unsent), this.#progress];
+        const written = await this.#push(merged(this.#unsent.slice(0, count)));
         if (written === undefined) return this.#end(REPLACED);
         if (written === 'uploadAgain') continue;
         if (written === 'readFirst') {
@@ -215,6 +219,19 @@ export class DocumentSync {
     else if (this.#isOffline) this.#onState('offline');
     else this.#onState(this.hasUnsavedEdits ? 'saving' : 'saved');
   }
+}
+
+/** A push takes as many updates as fit into one part, and at least one. So a long backlog never blocks the thread. */
+function countForPush(updates: readonly Uint8Array[]): number {
+  let bytes = 0;
+  const firstTooMany = updates.findIndex(({ length }) => (bytes += length) > PART_BYTES);
+  return firstTooMany === -1 ? updates.length : Math.max(1, firstTooMany);
+}
+
+function merged(updates: Uint8Array[]): Uint8Array {
+  if (updates.length <= MERGED_AT_ONCE) return Y.mergeUpdates(updates);
+  const half = Math.floor(updates.length / 2);
+  return Y.mergeUpdates([merged(updates.slice(0, half)), merged(updates.slice(half))]);
 }
 
 function bytesOf(pieces: readonly Piece[]): number {

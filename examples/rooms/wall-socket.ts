@@ -1,6 +1,6 @@
 // The page's socket to the wall. It connects again after any failure, and resends the note that was not confirmed.
 import { EXPELLED, MESSAGE_REFUSED, MESSAGE_TOO_LARGE } from './live-object.ts';
-import type { FromWall, ToWall } from './wall.ts';
+import type { FromWall, ToWall } from './wall-messages.ts';
 
 const PING_EVERY_MS = 5_000;
 /** A new host is there within `QUICK_REDIALS` attempts. After those, the page is probably offline or refused. */

@@ -2,17 +2,12 @@
 import type { Tenants } from 'flotilla/client';
 import { type Database, defineDatabase } from 'flotilla/sqlite';
 import type { LiveObject, Message, Peer } from './live-object.ts';
+import { type FromWall, type Note, NOTE_LENGTH_MAX, NOTES_MAX, type ToWall } from './wall-messages.ts';
 
-const NOTES_MAX = 200;
-const TEXT_LENGTH_MAX = 200;
 const ID_LENGTH_MAX = 36;
 const USER_LENGTH_MAX = 256;
 /** A database refuses NUL, and half of an emoji is not valid text. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u;
-
-export type Note = { id: string; user: string; text: string };
-export type ToWall = { kind: 'note'; id: string; text: string } | { kind: 'typing' } | { kind: 'ping' };
-export type FromWall = { kind: 'all' | 'new'; notes: Note[] } | { kind: 'typing'; user: string } | { kind: 'pong' };
 
 export const wall = defineDatabase({
   migrations: [
@@ -64,7 +59,7 @@ export async function openWall(walls: Tenants<typeof wall>, room: string): Promi
       } else if (message.kind === 'typing') {
         for (const peer of peers) if (peer !== from) send(peer, { kind: 'typing', user: from.user });
       } else {
-        add({ id: checked(message.id, ID_LENGTH_MAX), user: from.user, text: checked(message.text, TEXT_LENGTH_MAX) });
+        add({ id: checked(message.id, ID_LENGTH_MAX), user: from.user, text: checked(message.text, NOTE_LENGTH_MAX) });
       }
     },
     leave: (peer: Peer): void => void peers.delete(peer),

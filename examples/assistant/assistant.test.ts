@@ -1,9 +1,10 @@
 // A copy of the example, with its packages and one more tool, as a user would have it.
 import { once } from 'node:events';
 import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   CHROMIUM_FLAGS,
   commandLine,
@@ -15,6 +16,7 @@ import {
   temporaryFolder,
   until,
 } from '@flotilla/fleet';
+import { connect } from 'flotilla/client';
 import { defineDatabase } from 'flotilla/sqlite';
 import { LocalCluster } from 'flotilla/testing';
 import { chromium, type Page } from 'playwright';
@@ -35,6 +37,7 @@ const OTHER_TOOLS = `
     toModelOutput: ({ output }) => ({ type: 'text', value: output.name }),
   }),
   zeros: tool({ inputSchema: z.object({}), execute: () => '\\0'.repeat(800_000) }),`;
+const DAY_MS = 86_400_000;
 const PATIENCE = { timeout: 90_000 };
 
 const folder = await temporaryFolder();
@@ -79,10 +82,13 @@ const SIGNATURE = { extra_content: { google: { thought_signature: 'signed' } } }
 describe('with the address of a model', () => {
   /** The service sends these before it behaves like the mock. */
   const replies: { status?: number; headers?: Record<string, string>; body: string }[] = [];
+  /** If set, it answers the next request. */
+  let takeOver: ((response: ServerResponse) => void) | undefined;
   let lastRequest: unknown;
   const service = createServer((request, response) => {
     void json(request).then(async (body) => {
       lastRequest = body;
+      if (takeOver !== undefined) return takeOver(response);
       const reply = replies.shift();
       if (reply !== undefined) return response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
       const question = (body as { messages: { content: string }[] }).messages.at(-1)?.content;
@@ -93,6 +99,7 @@ describe('with the address of a model', () => {
     });
   });
   let ask: (user: string, text: string) => Promise<chat.Message[]>;
+  let viewOf: (user: string) => Promise<chat.View>;
   let effects: chat.Effects;
   let sentBytes: () => number;
 
@@ -108,6 +115,7 @@ describe('with the address of a model', () => {
     });
     const transports = cluster.names.flatMap((name) => cluster.network.transportsOf(name));
     sentBytes = () => transports.reduce((sum, { metrics }) => sum + metrics.bytesSent, 0);
+    viewOf = (user) => cluster.machine('chat').of(user).view();
     ask = async (user, text) => {
       const tenant = cluster.machine('chat').of(user);
       await tenant.ask(text);
@@ -140,21 +148,91 @@ describe('with the address of a model', () => {
   });
 
   test('the error of an attempt has the wait that the service asks for', async () => {
-    const instance = { history: async () => [{ id: 1, role: 'user', text: 'Why?' }] };
+    const instance = {
+      history: async () => [{ id: 1, role: 'user', text: 'Why?' }],
+      setActivity: async () => undefined,
+    };
     for (const [after, expected] of [
       ['8', { retryAfterMs: 8_000 }],
       ['Fri, 01 Jan 2100 00:00:00 GMT', { retry: false }],
     ] as const) {
       replies.push({ status: 429, headers: { 'retry-after': after }, body: '' });
-      await expect(effects.answer.call({ instance }, 'step')).rejects.toMatchObject(expected);
+      await expect(
+        effects.answer.call({ instance, signal: new AbortController().signal }, 'step'),
+      ).rejects.toMatchObject(expected);
     }
   });
 
   test('after a turn without an answer, the roles still alternate', async () => {
-    replies.push({ status: 400, body: '{}' });
+    replies.push({ status: 401, body: '{}' });
     await ask('alternating', 'First');
     await ask('alternating', 'Second');
     expect(lastRequest).toMatchObject({ messages: [{}, { role: 'user' }, { role: 'assistant' }, { role: 'user' }] });
+  });
+
+  const questionsSent = (): string[] =>
+    (lastRequest as { messages: { role: string; content: string }[] }).messages
+      .filter(({ role }) => role === 'user')
+      .map(({ content }) => content);
+  const TOO_LONG = { status: 400, body: '{ "error": { "message": "Too long" } }' };
+  const SHORT_ANSWER = { body: event({ content: 'Yes' }, 'stop') };
+
+  test.for([
+    ['is refused', TOO_LONG, ['Second']],
+    [
+      'is refused in the stream',
+      { body: 'data: { "error": { "message": "Context length exceeded" } }\n\n' },
+      ['Second'],
+    ],
+    [
+      'meets a wrong key',
+      { status: 400, body: '{ "error": { "message": "API key not valid" } }' },
+      ['First', 'Second'],
+    ],
+  ] as const)(
+    'a question that %s stays on the page, and in the history only if it is not to blame',
+    async ([user, reply, sent]) => {
+      replies.push(reply, SHORT_ANSWER);
+      await ask(user, 'First');
+      expect(await ask(user, 'Second')).toMatchObject([{ text: 'First' }, { role: 'notice' }, {}, { text: 'Yes' }]);
+      expect(questionsSent()).toEqual(sent);
+    },
+  );
+
+  test('a chat that outgrows the context is sent again with fewer turns', async () => {
+    replies.push(SHORT_ANSWER, SHORT_ANSWER, SHORT_ANSWER, TOO_LONG, SHORT_ANSWER);
+    for (const text of 'abc') await ask('outgrown', text);
+    expect((await ask('outgrown', 'd')).at(-1)).toMatchObject({ text: 'Yes' });
+    expect(questionsSent()).toEqual(['c', 'd']);
+  });
+
+  async function nextRequest(): Promise<ServerResponse> {
+    const response = await new Promise<ServerResponse>((resolve) => (takeOver = resolve));
+    takeOver = undefined;
+    return response;
+  }
+
+  test('the view shows that a model reasons, and the answer lacks the reasoning', async () => {
+    const [request, ended] = [nextRequest(), ask('thinker', 'Why?')];
+    const response = await request;
+    response.write(event({ reasoning_content: 'Hm.' }));
+    await until('it is shown', async () => (await viewOf('thinker')).activity !== '');
+    response.write(event({ content: 'Because' }));
+    await until('it is no longer shown', async () => (await viewOf('thinker')).activity === '');
+    response.end(event({}, 'stop'));
+    expect(await ended).toMatchObject([{}, { text: 'Because' }]);
+  });
+
+  test('an attempt ends if not even headers come, and the view shows that', async () => {
+    using timers = vi.spyOn(globalThis, 'setTimeout');
+    const [request, ended] = [nextRequest(), ask('silence', 'Why?')];
+    await request;
+    const second = nextRequest();
+    timers.mock.calls.findLast(([, ms]) => ms === 120_000)![0]();
+    const response = await second;
+    expect((await viewOf('silence')).activity).not.toBe('');
+    response.end(SHORT_ANSWER.body);
+    expect(await ended).toMatchObject([{}, { text: 'Yes' }]);
   });
 
   test('the model gets its calls back in one message, with their reasoning and metadata', async () => {
@@ -192,7 +270,7 @@ async function say(page: Page, text: string): Promise<void> {
 }
 
 test.skipIf(findChromium() === undefined)(
-  'two tabs get one whole answer although its member is killed, and then a tool, a stop and a reminder work',
+  'two tabs get one whole answer although its member is killed, and then a tool, a stop, a reminder and the session work',
   async () => {
     await using running = new AsyncDisposableStack();
     const base = (await freePorts(9))[0]! - 1;
@@ -201,17 +279,22 @@ test.skipIf(findChromium() === undefined)(
     // Each member says when it calls the model.
     const mock = await readFile(`${cwd}/mock-model.ts`, 'utf8');
     await writeFile(`${cwd}/mock-model.ts`, mock.replace('const chunks', "console.log('answering'); const chunks"));
-    const members = runtimes.map((runtime, at) => {
+    const start = (runtime: RuntimeName, at: number): Subprocess => {
       const flags = runtime === 'deno' ? scripts['deno:serve'].match(/--allow\S+/g) : [];
       const { command, args } = commandLine(runtime, flags, 'server.ts');
       const env = { BASE_PORT: `${base}`, MODEL_URL: '' };
       return running.use(new Subprocess(command, [...args, `${at + 1}`], { cwd, env }));
-    });
+    };
+    const members = [start(runtimes[0]!, 0)];
+    // The others start later than a call of the first member would wait.
+    const apart = sleep(13_000);
     const explain = (): string => members.map(({ lastOutput }) => lastOutput).join('\n');
     const urls = [7, 8, 9].map((offset) => `http://127.0.0.1:${base + offset}/`);
     const browser = running.use(
       await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] }),
     );
+    await apart;
+    members.push(start(runtimes[1]!, 1), start(runtimes[2]!, 2));
     for (const url of urls) await until('the page is served', () => fetch(url), { retryErrors: true, explain });
 
     expect(await readFile(`${cwd}/data/.gitignore`, 'utf8')).toBe('*\n');
@@ -253,9 +336,31 @@ test.skipIf(findChromium() === undefined)(
     await say(first, 'Remind me in 1 second to drink water');
     await second.locator('.reminder', { hasText: 'drink water' }).waitFor();
 
-    await first.goto(urls.find((_, at) => members[at] !== killed)!);
+    const tooLong = 'x'.repeat(10_001);
+    await say(first, tooLong);
+    await first.locator('#problem:not(:empty)').waitFor();
+    expect(await first.getByLabel('Message').inputValue()).toBe(tooLong);
+
+    // Two days pass for the session and for its cookie. A visit renews both.
+    const [one, other] = urls.filter((_, at) => members[at] !== killed);
+    const client = running.use(await connect([1, 2, 3].map((offset) => `ws://127.0.0.1:${base + offset}`)));
+    const inFiveDays = new Date(Date.now() + 5 * DAY_MS);
+    for (const tab of tabs) await tab.goto('about:blank');
+    await client
+      .machine<{ commands: { write(db: unknown, sql: string, values: string[]): unknown } }>('accounts')
+      .of('all', { timeoutMs: PATIENCE.timeout })
+      .write('UPDATE session SET expiresAt = ?', [inFiveDays.toJSON()]);
+    await context.addCookies((await context.cookies()).map((cookie) => ({ ...cookie, expires: +inFiveDays / 1_000 })));
+    await first.goto(one!);
+    await first.getByText('Mock model').first().waitFor();
+    expect((await context.cookies())[0]!.expires * 1_000).toBeGreaterThan(+inFiveDays + DAY_MS);
+
+    await second.goto(other!);
+    await second.getByText('Stopped.').waitFor();
     await first.getByRole('button', { name: 'Sign out' }).click();
     await first.getByLabel('Email').waitFor();
+    await second.evaluate("dispatchEvent(new Event('focus'))").catch(() => 'It may be loading already.');
+    await second.getByLabel('Email').waitFor();
     expect(errors).toEqual([]);
   },
 );

@@ -90,7 +90,7 @@ test('a turn whose timer has failed is not busy after its deadline, and the next
   expect((await ada.view()).messages.map(({ role }) => role)).toEqual(['user', 'notice', 'user']);
 });
 
-test('stop keeps the text so far, and the end of a stopped effect does not touch the next turn', async () => {
+test('stop keeps the text so far, and neither its effect nor a late second stop touches the next turn', async () => {
   const { ada, ended } = await start((instance) => instance.addPiece('Because').then(never));
   await until('the piece is stored', async () => (await ada.view()).draft !== '');
   await expect(ada.ask('And?')).rejects.toThrow();
@@ -98,6 +98,7 @@ test('stop keeps the text so far, and the end of a stopped effect does not touch
   expect(await ended()).toEqual(['user: Why?', 'assistant: Because', 'notice']);
   await ada.ask('And?');
   await ada.answered([], 'an earlier step');
+  await ada.stop((await ada.view()).messages[0]?.id);
   expect((await ada.view()).isBusy).toBe(true);
 });
 

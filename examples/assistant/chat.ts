@@ -14,7 +14,6 @@ const VIEW_LENGTH_MAX = 400_000;
 /** So a long chat does not outgrow the model's context. */
 const HISTORY_LENGTH_MAX = 40_000;
 const TURN_MS_MAX = 15 * 60_000;
-const ANSWER_MS_MAX = 5 * 60_000;
 
 type Db = Database<{ commands: typeof commands; effects: Effects }>;
 /** They are in effects.ts, so that the threads of this database need not load the AI SDK. */
@@ -28,9 +27,10 @@ export type Message = { id: number; role: Role; text: string | null; tool: strin
 /** A call with an `error` is not run. `metadata` is JSON that only the model gets back, such as its reasoning. */
 export type ToolCall = { tool: string; input: string; error?: string; metadata?: string };
 export type Reminder = { id: string; dueAt: number; text: string };
-export type View = { messages: Message[]; draft: string; isBusy: boolean; reminders: Reminder[] };
+/** `activity` says what the model does while no text comes. */
+export type View = { messages: Message[]; draft: string; activity: string; isBusy: boolean; reminders: Reminder[] };
 /** `question` is the id of a message, and `deadline` of a timer. `step` names the effect that the turn waits for. */
-type Turn = { question: number; deadline: string; endsAt: number; effect: string; step: string };
+type Turn = { question: number; deadline: string; endsAt: number; effect: string; step: string; activity: string };
 
 export const migrations = [
   `CREATE TABLE messages (id INTEGER PRIMARY KEY, role TEXT NOT NULL, text TEXT, tool TEXT, input TEXT);
@@ -40,6 +40,8 @@ export const migrations = [
    CREATE TABLE reminders (id TEXT PRIMARY KEY, dueAt INTEGER NOT NULL, text TEXT NOT NULL, isShown INTEGER NOT NULL)`,
   `CREATE TABLE metadata (message INTEGER PRIMARY KEY, json TEXT);
    ALTER TABLE turn ADD endsAt INTEGER NOT NULL DEFAULT 0`,
+  `ALTER TABLE messages ADD isRefused INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE turn ADD activity TEXT NOT NULL DEFAULT ''`,
 ];
 
 /** Pages may call only `ask` and `stop`. */
@@ -58,7 +60,10 @@ export const commands = {
     db.prepare('INSERT INTO turn (question, deadline, endsAt) VALUES (?, ?, ?)').run(question, deadline, endsAt);
     startNextStep(db);
   },
-  stop: (db: Db): void => endTurn(db, 'Stopped.'),
+  /** A page names the last question that it shows, so a page that is behind does not stop a later turn. */
+  stop(db: Db, question?: number): void {
+    if (question === undefined || question === turnOf(db)?.question) endTurn(db, 'Stopped.');
+  },
   timeOut: (db: Db): void => endTurn(db, 'The answer took too long.'),
 
   // Appending to one row would send the whole text to the other members each time. So each piece is a row.
@@ -66,6 +71,7 @@ export const commands = {
     if (isFirst) commands.clearPieces(db);
     db.prepare('INSERT INTO pieces (text) VALUES (?)').run(storable(text));
   },
+  setActivity: (db: Db, text: string): void => void db.prepare('UPDATE turn SET activity = ?').run(storable(text)),
   clearPieces: (db: Db): void => void db.prepare('DELETE FROM pieces').run(),
 
   answered(db: Db, calls: ToolCall[], step: string): void {
@@ -83,8 +89,13 @@ export const commands = {
       startNextStep(db);
     });
   },
-  answerFailed(db: Db, { message }: Failure, step: string): void {
-    finishStep(db, step, () => endTurn(db, `The model has failed: ${message}`));
+  answerFailed(db: Db, { name, message }: Failure, step: string): void {
+    finishStep(db, step, ({ question }) => {
+      if (name !== 'Refusal') return endTurn(db, `The model has failed: ${message}`);
+      endTurn(db, `The model has refused this question, and will not get it again: ${message}`);
+      // In the history, this turn would make the service refuse the later questions too.
+      db.prepare('UPDATE messages SET isRefused = 1 WHERE id >= ?').run(question);
+    });
   },
   toolReturned(db: Db, result: string, step: string, id: number): void {
     finishStep(db, step, () => {
@@ -117,13 +128,16 @@ export const queries = {
   view: (db: Db): View => ({
     messages: newest(db.prepare<Message>('SELECT * FROM messages ORDER BY id').all(), VIEW_LENGTH_MAX),
     draft: draftOf(db),
+    activity: turnOf(db)?.activity ?? '',
     isBusy: isBusy(db),
     reminders: db.prepare<Reminder>('SELECT id, dueAt, text FROM reminders WHERE NOT isShown ORDER BY dueAt').all(),
   }),
   /** What the model gets: the newest earlier turns, and all of the present one. */
   history(db: Db): Message[] {
     const question = turnOf(db)?.question ?? Infinity;
-    const all = db.prepare<Message>("SELECT * FROM messages WHERE role IN ('user', 'assistant', 'tool') ORDER BY id");
+    const all = db.prepare<Message>(
+      "SELECT * FROM messages WHERE role IN ('user', 'assistant', 'tool') AND NOT isRefused ORDER BY id",
+    );
     const { earlier = [], present = [] } = Object.groupBy(all.all(), ({ id }) =>
       id < question ? 'earlier' : 'present',
     );
@@ -152,13 +166,13 @@ function startNextStep(db: Db): void {
   const call = db.prepare<{ id: number } & ToolCall>('SELECT * FROM messages WHERE text IS NULL ORDER BY id').get();
   const effect =
     call === undefined
-      ? db.effect('answer', [step], { done: 'answered', failed: 'answerFailed', attempts: 3, timeoutMs: ANSWER_MS_MAX })
+      ? db.effect('answer', [step], { done: 'answered', failed: 'answerFailed', attempts: 3, timeoutMs: TURN_MS_MAX })
       : db.effect('runTool', [step, call.id, call.tool, call.input], {
           done: 'toolReturned',
           failed: 'toolFailed',
           attempts: 1,
         });
-  db.prepare('UPDATE turn SET effect = ?, step = ?').run(effect, step);
+  db.prepare("UPDATE turn SET effect = ?, step = ?, activity = ''").run(effect, step);
 }
 
 /** An effect may have ended just before its turn was stopped. And a `done` that throws would leave the chat busy. */

@@ -4,15 +4,14 @@ import type { AssistantContent, ContentPart, ModelMessage, ProviderMetadata, Too
 import type { DatabaseEffectContext } from 'flotilla/sqlite';
 import type { commands, Effects, queries, ToolCall } from './chat.ts';
 import { callTool, checkTools, declarationsOf } from './call-tool.ts';
+import { Draft } from './draft.ts';
 import { model } from './model.ts';
 import { storable } from './storable.ts';
 import { toolsFor } from './tools.ts';
 
-/** Each piece is a replicated write. So text is collected, and a short piece waits longer for more. */
-const PIECE_EVERY_MS = 100;
-const SHORT_PIECE_EVERY_MS = 1_000;
-const SHORT_PIECE_LENGTH = 30;
 const SILENCE_MS_MAX = 120_000;
+/** With these, a service refuses what a request says. Some services also use 400 for a wrong key or an empty account. */
+const REFUSING_STATUSES = [400, 413, 422];
 const RETRY_AFTER_MS_MAX = 120_000;
 const ANSWER_LENGTH_MAX = 100_000;
 /** After its turn, the model gets only this many characters of its reasoning. */
@@ -31,43 +30,19 @@ checkTools(toolsFor({} as Context['instance']));
 export const effects = {
   /** Streams one answer of the model into the chat, and returns the tools that the model wants to call. */
   async answer(this: Context, _step: string): Promise<ToolCall[]> {
-    const result = streamText({
-      model,
-      instructions: `You are a helpful assistant. Answer in plain text. Today is ${new Date().toDateString()}.`,
-      messages: await modelMessagesOf(this),
-      tools: declarationsOf(toolsFor(this.instance)),
-      abortSignal: this.signal,
-      timeout: { firstChunkMs: SILENCE_MS_MAX, chunkMs: SILENCE_MS_MAX },
-      // Flotilla retries the effect, and reports its errors.
-      maxRetries: 0,
-      onError: () => undefined,
-    });
-    let [text, storedLength, storedAt] = ['', 0, 0];
-    const storePiece = (): void => {
-      const end = /[\uD800-\uDBFF]/.test(text.slice(-1)) ? text.length - 1 : text.length; // Keeps an emoji whole.
-      if (end === storedLength) return;
-      // A model cannot continue the text of an earlier attempt, so the first piece replaces it.
-      void this.instance.addPiece(text.slice(storedLength, end), storedLength === 0);
-      [storedLength, storedAt] = [end, Date.now()];
-    };
-    const timer = setInterval(() => {
-      if (text.length - storedLength > SHORT_PIECE_LENGTH || Date.now() - storedAt > SHORT_PIECE_EVERY_MS) storePiece();
-    }, PIECE_EVERY_MS);
-    try {
-      for await (const part of result.stream) {
-        if (part.type === 'error') throw errorOfModel(part.error);
-        if (part.type === 'abort') throw new Error('It has stopped sending.');
-        if (part.type === 'finish' && ['length', 'content-filter', 'error'].includes(part.finishReason))
-          throw finalError(`Its answer was cut off (${part.finishReason}).`);
-        if (part.type === 'text-delta') text += part.text.slice(0, ANSWER_LENGTH_MAX + 1 - text.length);
-        if (text.length > ANSWER_LENGTH_MAX) throw finalError('Its answer is too long.');
+    for (let messages = await modelMessagesOf(this); ;) {
+      try {
+        return await streamAnswer(this, messages);
+      } catch (error) {
+        const { name, message, retry } = error as Error & { retry?: boolean };
+        if (retry !== false)
+          await this.instance.setActivity(`Attempt ${this.attempt} has failed: ${message} Trying again…`);
+        // The chat may have outgrown the model's context, so the older half of its turns is left out.
+        const questions = messages.filter(({ role }) => role === 'user');
+        if (name !== 'Refusal' || questions.length < 2) throw error;
+        messages = messages.slice(messages.indexOf(questions[Math.floor(questions.length / 2)]!));
       }
-    } finally {
-      clearInterval(timer);
-      storePiece();
     }
-    if (storedLength === 0) await this.instance.clearPieces();
-    return toolCallsOf(await result.content);
   },
 
   async runTool(this: Context, _step: string, id: number, name: string, input: string): Promise<string> {
@@ -79,6 +54,45 @@ export const effects = {
     return read === result.length ? result : `${result.slice(0, read)}\n[The rest is cut off.]`;
   },
 } satisfies Effects;
+
+async function streamAnswer({ instance, signal, attempt }: Context, messages: ModelMessage[]): Promise<ToolCall[]> {
+  // The time limits of the AI SDK begin only with the headers of the response, which may never come.
+  const silence = new AbortController();
+  const watchSilence = (): ReturnType<typeof setTimeout> => setTimeout(() => silence.abort(), SILENCE_MS_MAX);
+  const result = streamText({
+    model,
+    instructions: `You are a helpful assistant. Answer in plain text. Today is ${new Date().toDateString()}.`,
+    messages,
+    tools: declarationsOf(toolsFor(instance)),
+    abortSignal: AbortSignal.any([signal, silence.signal]),
+    // Flotilla retries the effect, and reports its errors.
+    maxRetries: 0,
+    onError: () => undefined,
+  });
+  const draft = new Draft(instance, attempt === 1);
+  let timer = watchSilence();
+  try {
+    for await (const part of result.stream) {
+      clearTimeout(timer);
+      timer = watchSilence();
+      if (part.type === 'error') throw errorOfModel(part.error);
+      if (part.type === 'abort') throw new Error(`It has sent nothing for ${SILENCE_MS_MAX / 60_000} minutes.`);
+      if (part.type === 'finish' && ['length', 'content-filter', 'error'].includes(part.finishReason))
+        throw finalError(`Its answer was cut off (${part.finishReason}).`);
+      if (part.type === 'reasoning-delta') draft.setActivity('Thinking…');
+      if (part.type === 'tool-input-start') draft.setActivity('Preparing to call a tool…');
+      if (part.type !== 'text-delta') continue;
+      draft.setActivity('');
+      draft.text += part.text.slice(0, ANSWER_LENGTH_MAX + 1 - draft.text.length);
+      if (draft.text.length > ANSWER_LENGTH_MAX) throw finalError('Its answer is too long.');
+    }
+  } finally {
+    clearTimeout(timer);
+    draft.end();
+  }
+  if (draft.text === '') await instance.clearPieces();
+  return toolCallsOf(await result.content);
+}
 
 /** Only the first call of an answer has `reasoning`. Some services refuse a call that comes back without these. */
 type Metadata = { reasoning?: Reasoning[]; isParallel?: boolean; providerOptions?: ProviderMetadata };
@@ -130,18 +144,23 @@ function toolCallsOf(content: ContentPart<ToolSet>[]): ToolCall[] {
   });
 }
 
-function finalError(message: string): Error {
-  return Object.assign(new Error(message), { retry: false });
+function finalError(message: string, name = 'Error'): Error {
+  return Object.assign(new Error(message), { name, retry: false });
 }
 
 /** A wrong key, or a question that is too long, would be refused again. */
 function errorOfModel(error: unknown): Error {
-  if (!APICallError.isInstance(error)) return new Error(messageOf(error));
+  const message = messageOf(error);
+  // Some services report a full context within the stream.
+  if (!APICallError.isInstance(error))
+    return /context.(length|size|window)/i.test(message) ? finalError(message, 'Refusal') : new Error(message);
+  if (REFUSING_STATUSES.includes(error.statusCode ?? 0) && !/api.?key|credit/i.test(message))
+    return finalError(message, 'Refusal');
   // The header has a number of seconds, or a date.
   const after = error.responseHeaders?.['retry-after'] ?? '0';
   const retryAfterMs = Number.isNaN(Number(after)) ? Date.parse(after) - Date.now() : 1_000 * Number(after);
-  if (!error.isRetryable || retryAfterMs > RETRY_AFTER_MS_MAX) return finalError(error.message);
-  return Object.assign(new Error(error.message), { retryAfterMs });
+  if (!error.isRetryable || retryAfterMs > RETRY_AFTER_MS_MAX) return finalError(message);
+  return Object.assign(new Error(message), { retryAfterMs });
 }
 
 /** An error within a stream is a plain object. */

@@ -6,21 +6,36 @@ import type * as Chat from './chat.ts';
 import type { Login } from './server.ts';
 import { find, showView } from './view.ts';
 
+const LOGIN_CHECK_EVERY_MS = 15_000;
+/** The page's own member may be frozen, and a question must not wait long for it. */
+const LOGIN_CHECK_MS_MAX = 3_000;
+
 const auth = createAuthClient();
-/** All tabs load again when one of them signs in or out. */
-const otherTabs = new BroadcastChannel('session');
-otherTabs.onmessage = () => location.reload();
+let login: Login | null = null;
 
 await showingErrors(async () => {
-  const login = await fetchLogin();
+  login = await fetchLogin();
   if (login === null) showSignIn();
   else showChat(login);
+  // Tabs on the ports of other members share the cookie, but no channel. So each tab asks the server.
+  const check = (): void => void checkLogin().catch(() => undefined);
+  addEventListener('focus', check);
+  setInterval(check, LOGIN_CHECK_EVERY_MS);
 });
 
-async function fetchLogin(): Promise<Login | null> {
-  const response = await fetch('/token', { method: 'POST' });
+async function fetchLogin(signal?: AbortSignal): Promise<Login | null> {
+  const response = await fetch('/token', { method: 'POST', signal: signal ?? null });
   if (!response.ok) throw new Error(await response.text());
   return (await response.json()) as Login | null;
+}
+
+/** Resolves to the newest token. Loads the page again, and rejects, if another tab has signed in or out. */
+async function checkLogin(signal?: AbortSignal): Promise<string> {
+  // While the page's own member is down, the other members still accept the last token.
+  const newest = await fetchLogin(signal).catch(() => login);
+  if (newest?.user !== login?.user) location.reload();
+  if (newest === null || newest.user !== login?.user) throw new Error('You are signed out.');
+  return (login = newest).token;
 }
 
 function showSignIn(): void {
@@ -41,29 +56,19 @@ function changeSession(change: () => Promise<{ error: { message?: string | undef
   return showingErrors(async () => {
     const { error } = await change();
     if (error !== null) throw new Error(error.message ?? 'The server has failed. Try again.');
-    otherTabs.postMessage('changed');
     location.reload();
   });
 }
 
-function showChat(firstLogin: Login): void {
-  const { user, email, servers, modelName } = firstLogin;
+function showChat({ user, email, servers, modelName }: Login): void {
   for (const id of ['#account', '#chat', '#ask']) find(id).hidden = false;
   find('#model').textContent = modelName;
   find('#user').textContent = email;
   find('#sign-out').onclick = () => changeSession(() => auth.signOut());
 
-  let login: Login | null = firstLogin;
-  async function token(): Promise<string> {
-    // While the page's own member is down, the other members still accept the last token.
-    login = await fetchLogin().catch(() => login);
-    if (login?.user === user) return login.token;
-    location.reload();
-    throw new Error('You are signed out.');
-  }
   let connecting: Promise<Tenants<typeof Chat>> | undefined;
   const chats = (): Promise<Tenants<typeof Chat>> =>
-    (connecting ??= connect(servers, { token }).then(
+    (connecting ??= connect(servers, { token: () => checkLogin() }).then(
       (client) => client.machine<typeof Chat>('chat'),
       (error: unknown) => {
         connecting = undefined;
@@ -71,21 +76,24 @@ function showChat(firstLogin: Login): void {
       },
     ));
 
+  let lastQuestion: number | undefined;
   lazyStore(async () => (await chats()).follow(user, { query: 'view' })).subscribe(({ value, connected, error }) => {
     find('#connection').textContent = error?.message ?? (connected ? '' : 'Connecting…');
     if (value !== undefined) showView(value);
+    lastQuestion = value?.messages.findLast(({ role }) => role === 'user')?.id;
   });
 
   const input = find<HTMLInputElement>('#question');
   let idempotencyKey = crypto.randomUUID();
   // If the user sends the same text again after a lost connection, the chat takes it only once.
   input.oninput = () => (idempotencyKey = crypto.randomUUID());
-  find('#stop').onclick = () => showingErrors(async () => (await chats()).of(user).stop());
+  find('#stop').onclick = () => showingErrors(async () => (await chats()).of(user).stop(lastQuestion));
   find('#ask').onsubmit = (event) => {
     event.preventDefault();
     const [text, key] = [input.value, idempotencyKey];
     void showingErrors(async () => {
       try {
+        await checkLogin(AbortSignal.timeout(LOGIN_CHECK_MS_MAX));
         await (await chats()).of(user, { idempotencyKey: key }).ask(text);
       } catch (error) {
         // The chat has refused the text, and would repeat that refusal for the same key.

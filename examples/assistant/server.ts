@@ -47,7 +47,7 @@ const member = await replicate({
 // The folder has secrets. The rule is written here, since npm leaves a .gitignore out of a package.
 await writeFile('data/.gitignore', '*\n');
 
-// On a busy computer, a new cluster takes longer to form than a call waits.
+// A call waits only ten seconds, and the other members may start much later.
 await member.ready();
 const allAccounts = member.machine('accounts').of('all');
 const tokenKey = JSON.parse(
@@ -66,8 +66,11 @@ const auth = betterAuth({
 const serveAuth = toNodeHandler(auth);
 
 /** The token reaches only the chat of the user who is signed in. */
-async function logIn({ headers }: IncomingMessage): Promise<Login | undefined> {
-  const session = await auth.api.getSession({ headers: fromNodeHeaders(headers) });
+async function logIn({ headers }: IncomingMessage, response: ServerResponse): Promise<Login | undefined> {
+  const found = await auth.api.getSession({ headers: fromNodeHeaders(headers), returnHeaders: true });
+  // Each use extends the session, and its cookie must last as long.
+  response.setHeader('set-cookie', found.headers.getSetCookie());
+  const session = found.response;
   if (session === null) return undefined;
   const { id: user, email } = session.user;
   const grants = [{ machine: 'chat', key: user, commands: ['ask', 'stop'], queries: ['view'] }];
@@ -83,7 +86,7 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
     return send(413, 'text/plain', `A request needs a Content-Length of at most ${BODY_BYTES_MAX}.`);
   if (path.startsWith('/api/auth/')) return serveAuth(request, response);
   if (path === '/token' && request.method === 'POST')
-    return send(200, 'application/json', JSON.stringify((await logIn(request)) ?? null));
+    return send(200, 'application/json', JSON.stringify((await logIn(request, response)) ?? null));
   const file = FILES[path];
   if (file === undefined) return send(404, 'text/plain', 'Not found.');
   return send(200, file.type, await readFile(file.path, 'utf8'));

@@ -8,7 +8,7 @@ const NEAR_END_PX = 80;
 /** Messages keep their elements, so that a selection or an opened result stays while an answer streams. */
 let shown = new Map<string, HTMLElement>();
 
-export function showView({ messages, draft, isBusy, reminders }: View): void {
+export function showView({ messages, draft, activity, isBusy, reminders }: View): void {
   const [chat, list] = [find('#chat'), find('#messages')];
   const isNearEnd = chat.scrollHeight - chat.scrollTop - chat.clientHeight < NEAR_END_PX;
   const before = shown;
@@ -22,7 +22,9 @@ export function showView({ messages, draft, isBusy, reminders }: View): void {
   for (const [index, element] of [...shown.values()].entries())
     if (list.children[index] !== element) list.insertBefore(element, list.children[index] ?? null);
 
-  Object.assign(find('#draft'), { textContent: draft || '…', hidden: !isBusy });
+  Object.assign(find('#draft'), { textContent: draft || '…', hidden: !isBusy || (draft === '' && activity !== '') });
+  Object.assign(find('#activity'), { textContent: activity, hidden: !isBusy || activity === '' });
+  find('#older').hidden = (messages[0]?.id ?? 1) === 1;
   find('#empty').hidden = messages.length > 0;
   find('#stop').hidden = !isBusy;
   find<HTMLButtonElement>('#send').disabled = isBusy;

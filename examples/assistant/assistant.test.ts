@@ -17,7 +17,7 @@ import {
   until,
 } from '@flotilla/fleet';
 import { connect } from 'flotilla/client';
-import { defineDatabase } from 'flotilla/sqlite';
+import { type Database, defineDatabase } from 'flotilla/sqlite';
 import { LocalCluster } from 'flotilla/testing';
 import { chromium, type Page } from 'playwright';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -264,6 +264,9 @@ describe('with the address of a model', () => {
   });
 });
 
+/** accounts.ts needs the example's packages, so its types are not known here. */
+type Accounts = { migrations: string[]; commands: { write(db: Database, sql: string, values: string[]): void } };
+
 async function say(page: Page, text: string): Promise<void> {
   await page.getByLabel('Message').fill(text);
   await page.getByRole('button', { name: 'Send' }).click();
@@ -347,7 +350,7 @@ test.skipIf(findChromium() === undefined)(
     const inFiveDays = new Date(Date.now() + 5 * DAY_MS);
     for (const tab of tabs) await tab.goto('about:blank');
     await client
-      .machine<{ commands: { write(db: unknown, sql: string, values: string[]): unknown } }>('accounts')
+      .machine<Accounts>('accounts')
       .of('all', { timeoutMs: PATIENCE.timeout })
       .write('UPDATE session SET expiresAt = ?', [inFiveDays.toJSON()]);
     await context.addCookies((await context.cookies()).map((cookie) => ({ ...cookie, expires: +inFiveDays / 1_000 })));

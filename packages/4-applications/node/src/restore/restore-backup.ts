@@ -88,10 +88,13 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const addresses = options.servers && checkedAddresses(options.servers);
   await using input = await BackupInput.open(options.source);
   const read = (stage: RestoreProgress['stage'], spoolFolder?: string): BackupParts =>
-    input.parts((doneBytes, totalBytes) => {
-      checkNotAborted(signal);
-      options.onProgress?.({ stage, doneBytes, totalBytes });
-    }, spoolFolder);
+    input.parts(
+      (doneBytes, totalBytes) => {
+        checkNotAborted(signal);
+        options.onProgress?.({ stage, doneBytes, totalBytes });
+      },
+      spoolFolder === undefined ? undefined : () => spoolFolder,
+    );
   await using folders = new RestoreFolders();
   const places = addresses?.map((address, at) => {
     return { nodeId: at + 1, address, dataFolder: join(dataFolder, String(at + 1)) };

@@ -53,7 +53,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   SessionExpired: { outcome: 'unknown', details: { session: 'string' } },
   LeaseExpired: { outcome: 'definite', details: { lease: 'number' } },
   KeyspaceDropped: { outcome: 'definite', details: { keyspace: 'number' } },
-  PermissionDenied: { outcome: 'definite', details: { action: 'string' } },
+  PermissionDenied: { outcome: 'definite', details: { action: 'string', grant: 'string?' } },
   StorageFailed: { outcome: 'unknown', details: { operation: 'string', path: 'string?' } },
   StorageCorrupt: { outcome: 'definite', details: { path: 'string', offset: 'number', reason: 'string' } },
   StorageLocked: { outcome: 'definite', details: { path: 'string' } },

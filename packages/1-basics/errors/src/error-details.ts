@@ -124,11 +124,12 @@ export interface ErrorDetails {
   /**
    * The request was refused as a whole. Nothing was read or written. `action` is outside the grants of the token, or
    * the role of the certificate (docs/guide/security.md). A range must lie within one grant, and a condition or a
-   * previous value needs `read`.
+   * previous value needs `read`. For a token, `grant` is the JSON of the first grant that the request lacks, as
+   * `signToken` takes it. It is missing if no grant allows the request, or if it has over 160 characters.
    *
    * What to do: Ask for less, or get a token or certificate that allows it.
    */
-  PermissionDenied: { readonly action: string };
+  PermissionDenied: { readonly action: string; readonly grant?: string };
   /**
    * The disk operation `operation` failed, on the file `path` if it concerned one. The state of a disk after a failed
    * write is unknown, so the node closes its connections and stops; its leaderships move to other nodes. The write may

@@ -32,6 +32,7 @@ export {
   decodeError,
   ENCODED_ERROR_BYTES_MAX,
   encodeError,
+  DETAIL_CHARACTERS_MAX,
   reasonOf,
   toFlotillaError,
   withOutcome,

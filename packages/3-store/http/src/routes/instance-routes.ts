@@ -3,18 +3,12 @@ import { utf8Encode } from '@flotilla/bytes/internal';
 import { callerPartsOf, ClientCaller, showInstance } from '@flotilla/client/internal/machine';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
-import {
-  headKeyOf,
-  INDEX_ROOT,
-  instanceOfHead,
-  prefixRange,
-  rangeOperation,
-  RESERVED_PREFIX,
-} from '@flotilla/protocol/internal';
+import { headKeyOf, INDEX_ROOT, instanceOfHead, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { Refusal, unprocessable } from '../refusals.js';
 import { type Route, route } from '../route.js';
+import { admitForAllMachines } from './all-machines.js';
 import { described, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
 import { MACHINE } from './machine-routes.js';
 import { NEXT_PAGE, pageOfNames } from './name-pages.js';
@@ -95,11 +89,10 @@ const machines = route({
       }),
     ),
   }),
-  async run({ visitor: { client, gate } }) {
+  async run({ visitor }) {
     // The counts tell of all instances.
-    const operation = rangeOperation(prefixRange(utf8Encode(RESERVED_PREFIX.machine)));
-    gate?.admitCommand({ keyspace: 0, operation }, undefined);
-    const totals = (await client.admin.statuses()).flatMap((answer) =>
+    admitForAllMachines(visitor, 'read');
+    const totals = (await visitor.client.admin.statuses()).flatMap((answer) =>
       answer.reachable ? ((answer.report['machines'] as MachinesReport | undefined)?.totals ?? []) : [],
     );
     const sums = Array.from(

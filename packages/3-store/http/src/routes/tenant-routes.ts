@@ -1,21 +1,14 @@
 // An operator's routes for the tenants of databases. Their commands and queries use the routes of machines.
-import { utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError, shown } from '@flotilla/errors/internal';
 import { type MachinesReport, releaseTotals, rolloutTotals } from '@flotilla/kv/internal/endpoint';
-import {
-  DEFAULT_MACHINE,
-  deleteRangeOperation,
-  headKeyOf,
-  prefixRange,
-  rangeOperation,
-  RESERVED_PREFIX,
-} from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, headKeyOf } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { type EventStream, jsonReply, type Reply, reply } from '../exchange.js';
 import { reused } from '../idempotent-request.js';
 import { Refusal } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
 import type { ServedDatabases, ServedTenants } from '../served-tenants.js';
+import { admitForAllMachines } from './all-machines.js';
 import { described, flag, integer, NO_KEY_FLAG, NOT_EMPTY, optional } from './fields.js';
 import { FileTag } from './file-tag.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
@@ -222,15 +215,10 @@ function databaseIn(databases: ServedDatabases, { database = DEFAULT_MACHINE }: 
   throw new Refusal(404, 'NotFound', `this member has no database ${shown(database)}. ${advice}`);
 }
 
-/** A token needs the right that would let it read or overwrite all instances of all machines. */
-function databasesFor({ databases, visitor: { gate } }: Call, verb: 'read' | 'write'): ServedDatabases {
+function databasesFor({ databases, visitor }: Call, verb: 'read' | 'write'): ServedDatabases {
   if (databases === undefined)
     throw new Refusal(404, 'NotFound', 'this route is only served by a member with databases');
-  const range = prefixRange(utf8Encode(RESERVED_PREFIX.machine));
-  gate?.admitCommand(
-    { keyspace: 0, operation: verb === 'read' ? rangeOperation(range) : deleteRangeOperation(range) },
-    undefined,
-  );
+  admitForAllMachines(visitor, verb);
   return databases;
 }
 

@@ -11,6 +11,7 @@ import { jsonFormOf, settle, sizeOf } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { type Route, route } from '../route.js';
+import { admitForAllMachines } from './all-machines.js';
 import { described, given, integer, NOT_EMPTY, optional } from './fields.js';
 import { INSTANCE, MACHINE } from './machine-routes.js';
 
@@ -47,6 +48,8 @@ export const WORK_ROUTES: readonly Route[] = [
     }),
     answer: v.object({ items: v.array(ITEM), more: v.boolean() }),
     async run({ request: { signal }, visitor, input: { machine, state, prefix, name, limit = ITEMS } }) {
+      // The listing would be refused machine by machine, each time for the lack of another grant.
+      if (machine === undefined) admitForAllMachines(visitor, 'read');
       const items = [];
       let bytes = 0;
       for await (const item of listWork(visitor.client, machine, given({ state, prefix, name, signal }))) {

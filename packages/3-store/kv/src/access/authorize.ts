@@ -1,14 +1,16 @@
 import { FlotillaError } from '@flotilla/errors';
-import type { Command, KeyRange, Operation, PutOperation } from '@flotilla/protocol';
+import type { Command, Grant, KeyRange, Operation, PutOperation } from '@flotilla/protocol';
 import {
   hasRange,
   isNamedKeyspace,
+  isReservedKeyspace,
   mayAddData,
   namesMachines,
   namesReservedKeys,
   type OperationName,
   operationOf,
   reachOf,
+  RESERVED_PREFIX,
   reservedKindOf,
   type Rights,
   shownKey,
@@ -19,8 +21,9 @@ import {
 } from '@flotilla/protocol/internal';
 import { allows, isGranted, keyGrantsOf, withoutWideGrants } from './granted-keys.js';
 import { InstanceRights, rightsOnStateIn } from './machine-rights.js';
+import { keysCovering, type MissingRight, refusalOf } from './missing-right.js';
 import { permitCheck, recordedKeyspace, revokesPermit } from './permit-rights.js';
-import { isIndexKey, maySearch } from './search-rights.js';
+import { isIndexKey, maySearch, toSearch } from './search-rights.js';
 
 /** Everything that a client can ask of a server, apart from a ping and presenting a token. */
 export type AccessRequest =
@@ -38,12 +41,7 @@ export type AccessRequest =
  */
 export function authorize(rights: Rights, request: AccessRequest): void {
   const lacking = lackingRight(rights, request);
-  if (lacking === undefined) return;
-  const who = rights.role === 'token' ? 'the token' : `a certificate with the role ${rights.role}`;
-  throw new FlotillaError('PermissionDenied', {
-    message: `${who} may not ${lacking}; nothing was done`,
-    details: { action: lacking },
-  });
+  if (lacking !== undefined) throw refusalOf(rights, lacking);
 }
 
 export function isAllowed(rights: Rights, request: AccessRequest): boolean {
@@ -51,13 +49,15 @@ export function isAllowed(rights: Rights, request: AccessRequest): boolean {
 }
 
 /** What the client would have to be allowed to do; undefined if it lacks nothing. */
-function lackingRight(rights: Rights, request: AccessRequest): string | undefined {
+function lackingRight(rights: Rights, request: AccessRequest): MissingRight | undefined {
   switch (rights.role) {
     case 'admin':
       return undefined;
     case 'client':
-    case 'read-only':
-      return lackingForCertificate(rights.role, request);
+    case 'read-only': {
+      const action = lackingForCertificate(rights.role, request);
+      return action === undefined ? undefined : { action };
+    }
     case 'token':
       return lackingForToken(rights, request);
     default:
@@ -94,14 +94,18 @@ export function onlyReads(operation: Command['operation']): boolean {
   return operation.kind === 'range' || operation.kind === 'query' || operation.kind === 'leaseList';
 }
 
-function lackingForToken(rights: TokenRights, request: AccessRequest): string | undefined {
+function lackingForToken(rights: TokenRights, request: AccessRequest): MissingRight | undefined {
   switch (request.kind) {
     case 'map':
     case 'session':
       return undefined;
     case 'keyspace':
       if (keyGrantsOf(rights).some(({ keyspace }) => keyspace === request.name)) return undefined;
-      return `use the keyspace ${JSON.stringify(request.name)}`;
+      return {
+        action: `use the keyspace ${JSON.stringify(request.name)}`,
+        grant: { keyspace: request.name, prefix: '', allow: ['read', 'write', 'lock'] },
+        narrowing: 'It opens the whole keyspace, so name only the prefix and the verbs that are needed',
+      };
     case 'watch':
       return new KeyRights(rights, request.keyspace).toRead(request.range);
     case 'command':
@@ -109,7 +113,7 @@ function lackingForToken(rights: TokenRights, request: AccessRequest): string | 
       if (revokesPermit(request.command) && mayTakeLocks(rights)) return undefined;
       return new KeyRights(rights, request.command.keyspace).toRun(request.command.operation);
     default:
-      return 'administer or export the cluster';
+      return { action: 'administer or export the cluster' };
   }
 }
 
@@ -132,7 +136,7 @@ class KeyRights {
     this.#keyspace = keyspace;
   }
 
-  toRun(operation: Command['operation']): string | undefined {
+  toRun(operation: Command['operation']): MissingRight | undefined {
     switch (operation.kind) {
       case 'range':
         return this.toRead(reachOf(operation));
@@ -146,7 +150,7 @@ class KeyRights {
       case 'txn':
         return (
           firstOf(operation.compares, (compare) => this.#toReadInLog(compare)) ??
-          firstOf([...operation.success, ...operation.failure], (member) =>
+          firstOf(withLeasesLast([...operation.success, ...operation.failure]), (member) =>
             member.kind === 'range' ? this.#toReadInLog(member) : this.toRun(member),
           )
         );
@@ -158,25 +162,27 @@ class KeyRights {
       case 'call':
       case 'query': {
         const instance = InstanceRights.of(this.#rights, this.#keyspace, operation.key);
-        return instance === undefined ? 'call a key that does not name an instance' : instance.toRun(operation);
+        return instance === undefined
+          ? { action: 'call a key that does not name an instance' }
+          : instance.toRun(operation);
       }
       default:
-        return `run a command of the kind ${operation.kind}`;
+        return { action: `run a command of the kind ${operation.kind}` };
     }
   }
 
-  toRead(range: KeyRange): string | undefined {
+  toRead(range: KeyRange): MissingRight | undefined {
     const keyspace = this.#keyspace;
     // A grant to read all keys shows no machine.
     const rights = namesMachines(keyspace, range) ? withoutWideGrants(this.#rights, keyspace) : this.#rights;
     if (isGranted(rights, keyspace, 'read', range) || this.#has('lock', range)) return undefined;
     if (maySearch(this.#rights, keyspace, range)) return undefined;
-    if (isIndexKey(keyspace, range.key)) return 'search these entries of the index';
+    if (isIndexKey(keyspace, range.key)) return toSearch(range) ?? this.#lackingKeys(['read'], range);
     const instance = rightsOnStateIn(this.#rights, keyspace, range);
-    return instance === undefined ? this.#lacking('read', range) : instance.toFollow();
+    return instance === undefined ? this.#lackingToRead(range) : instance.toFollow();
   }
 
-  #toWrite(operation: Operation & { readonly key: Uint8Array }, alsoReads: boolean): string | undefined {
+  #toWrite(operation: Operation & { readonly key: Uint8Array }, alsoReads: boolean): MissingRight | undefined {
     const range = { key: operation.key, end: operation.kind === 'deleteRange' ? operation.end : undefined };
     const keyspace = this.#keyspace;
     const isReserved = namesReservedKeys(keyspace, range);
@@ -184,36 +190,70 @@ class KeyRights {
     if (isStep && this.#has('lock', range)) return undefined;
     // A grant to write all keys lets its holder take locks in turn, but not break them or overwrite a machine.
     const rights = isReserved && !isStep ? withoutWideGrants(this.#rights, keyspace) : this.#rights;
-    if (!isGranted(rights, keyspace, 'write', range)) return this.#lacking('write', range);
-    return alsoReads ? this.toRead(range) : undefined;
+    const toRead = alsoReads ? this.toRead(range) : undefined;
+    if (isGranted(rights, keyspace, 'write', range)) return toRead;
+    return (
+      (isStep ? this.#lackingLock(range) : undefined) ??
+      this.#lackingKeys(toRead === undefined ? ['write'] : ['read', 'write'], range)
+    );
   }
 
-  #toUseLeases(): string | undefined {
-    return mayUseLeases(this.#rights, this.#keyspace) ? undefined : `use leases or locks${this.#place}`;
+  #toUseLeases(): MissingRight | undefined {
+    if (mayUseLeases(this.#rights, this.#keyspace)) return undefined;
+    return {
+      action: `use leases or locks${this.#place}`,
+      grant: this.#grantOf({ prefix: '' }, ['lock']),
+      narrowing: 'It opens all locks, so name only the lock, or the keys to write, that are needed',
+    };
   }
 
   /** A later holder of the lock would revoke the permit with its own rights. */
-  #toRecordPermit(put: PutOperation): string | undefined {
+  #toRecordPermit(put: PutOperation): MissingRight | undefined {
     const keyspace = recordedKeyspace(this.#keyspace, put);
     if (keyspace === undefined || mayUseLeases(this.#rights, keyspace)) return undefined;
-    return `write under a lock into the keyspace ${keyspace}`;
+    return { action: `write under a lock into the keyspace ${keyspace}` };
   }
 
   /** Only a read outside the log can leave the keys of machines out. */
-  #toReadInLog(range: KeyRange): string | undefined {
+  #toReadInLog(range: KeyRange): MissingRight | undefined {
     if (!spansMachines(this.#keyspace, range)) return this.toRead(range);
-    return 'read a range with keys of machines in a transaction';
+    return { action: 'read a range with keys of machines in a transaction' };
   }
 
   #has(verb: Verb, range: KeyRange): boolean {
     return isGranted(this.#rights, this.#keyspace, verb, range);
   }
 
-  #lacking(verb: Verb, { key, end }: KeyRange): string {
-    const text = shownKey(key);
-    const [, name] = /^\{(?:lock|elect)\/([^}]+)\}/.exec(text) ?? [];
-    if (name !== undefined) return `lock ${JSON.stringify(name)}, or change its queue${this.#place}`;
-    return `${verb} ${end === undefined ? 'the key' : 'all of the range that begins at'} ${JSON.stringify(text)}${this.#place}`;
+  #lackingToRead(range: KeyRange): MissingRight {
+    const ofLock = namesReservedKeys(this.#keyspace, range) ? this.#lackingLock(range) : undefined;
+    return ofLock ?? this.#lackingKeys(['read'], range);
+  }
+
+  /** Undefined unless the range lies in the queue of one lock or election. */
+  #lackingLock(range: KeyRange): MissingRight | undefined {
+    const { key, prefix } = keysCovering(range);
+    const name = /^\{(?:lock|elect)\/([^}]+)\}/
+      .exec(key ?? prefix ?? '')?.[1]
+      ?.replaceAll(/%(?:25|7D)/g, decodeURIComponent);
+    if (name === undefined) return undefined;
+    return { action: `lock ${JSON.stringify(name)}${this.#place}`, grant: this.#grantOf({ key: name }, ['lock']) };
+  }
+
+  #lackingKeys(allow: readonly Verb[], range: KeyRange): MissingRight {
+    const keys = keysCovering(range);
+    const what =
+      this.#keyspace === 0 && keys.prefix === RESERVED_PREFIX.machine
+        ? 'the instances and tenants of all machines'
+        : `${range.end === undefined ? 'the key' : 'all of the range that begins at'} ${JSON.stringify(shownKey(range.key))}`;
+    return { action: `${allow.join(' and ')} ${what}${this.#place}`, grant: this.#grantOf(keys, allow) };
+  }
+
+  /** Undefined if no grant can name this keyspace. */
+  #grantOf(keys: Pick<Grant, 'key' | 'prefix'>, allow: readonly Verb[]): Grant | undefined {
+    const keyspace = isNamedKeyspace(this.#keyspace) ? this.#rights.nameOf(this.#keyspace) : this.#keyspace;
+    if (keyspace === undefined || isReservedKeyspace(this.#keyspace)) return undefined;
+    // A grant of all keys must name its keyspace.
+    return keyspace === 0 && keys.prefix !== '' ? { ...keys, allow } : { keyspace, ...keys, allow };
   }
 
   get #place(): string {
@@ -233,7 +273,12 @@ function isStepOfLock(keyspace: number, operation: Operation & { readonly key: U
   return kind === 'permit' || (kind === 'lock' && operation.lease !== 0 && key.endsWith(`/${operation.lease}`));
 }
 
-function firstOf<T>(items: readonly T[], lacking: (item: T) => string | undefined): string | undefined {
+/** The grant for a key or a lock allows leases too, and is narrower than the one that a refused lease names. */
+function withLeasesLast<O extends Command['operation']>(operations: readonly O[]): O[] {
+  return operations.toSorted((a, b) => Number(a.kind === 'leaseGrant') - Number(b.kind === 'leaseGrant'));
+}
+
+function firstOf<T>(items: readonly T[], lacking: (item: T) => MissingRight | undefined): MissingRight | undefined {
   for (const item of items) {
     const found = lacking(item);
     if (found !== undefined) return found;

@@ -16,7 +16,8 @@ import {
   STATE_END,
   type TokenRights,
 } from '@flotilla/protocol/internal';
-import { grantsEntries, searchGrantsOf } from './search-rights.js';
+import type { MissingRight } from './missing-right.js';
+import { grantsEntries, indexAt, missingSearch, searchGrantsOf } from './search-rights.js';
 
 /** The rights of a token on one instance. Each method returns what is lacking. */
 export class InstanceRights {
@@ -42,27 +43,54 @@ export class InstanceRights {
   }
 
   /** @throws {FlotillaError} MalformedFrame */
-  toRun({ kind, body }: CallOperation | QueryOperation): string | undefined {
-    const searches = searchGrantsOf(this.#rights, this.#instance.machine);
-    if (this.#grants.length + searches.length === 0) return `use ${this.#place}`;
+  toRun({ kind, body }: CallOperation | QueryOperation): MissingRight | undefined {
+    const { machine } = this.#instance;
+    const searches = searchGrantsOf(this.#rights, machine);
     const { calls, question, seen, within } = decodeBatch(body);
     const { name } = calls[0] as Call;
-    if (question === 'tenant') return 'copy the file of a tenant';
-    if (question === 'migrate') return 'migrate instances';
+    if (question === 'tenant') return { action: 'copy the file of a tenant' };
+    if (question === 'migrate') return { action: 'migrate instances' };
     if (kind === 'query' && question === 'index') {
-      return searches.some(({ index }) => index === name) ? undefined : `search the index ${shown(name)}`;
+      if (searches.some(({ index }) => index === name)) return undefined;
+      return missingSearch(`search the index ${shown(name)}`, { machine, index: name });
     }
-    if (kind === 'query' && (question === 'found' || within !== undefined)) {
-      // The member answers only if the instance has an entry in this range, or this very entry.
-      const entries = within ?? (seen === undefined ? undefined : { key: utf8Encode(seen), end: undefined });
-      const found = searches.filter((grant) => entries !== undefined && grantsEntries(grant, entries));
-      if (name === STATE_CALL.name) return found.some(({ state }) => state === true) ? undefined : this.toFollow();
-      if (calls.length === 1 && found.some(({ queries }) => queries?.includes(name))) return undefined;
-    }
-    if (question === 'work') return `retry or drop the effects and messages of ${this.#place}`;
+    const toCall = this.#toCall(kind, calls, question);
+    if (kind !== 'query' || (question !== 'found' && within === undefined)) return toCall;
+    // The member answers only if the instance has an entry in this range, or this very entry.
+    const entries = within ?? (seen === undefined ? undefined : { key: utf8Encode(seen), end: undefined });
+    const found = searches.filter((grant) => entries !== undefined && grantsEntries(grant, entries));
+    const isState = name === STATE_CALL.name;
+    const isGranted = isState
+      ? found.some(({ state }) => state === true)
+      : calls.length === 1 && found.some(({ queries }) => queries?.includes(name));
+    const lacking = isGranted ? undefined : isState ? this.toFollow() : toCall;
+    const index = entries && indexAt(entries.key);
+    if (lacking === undefined || index?.machine !== machine || calls.length > 1) return lacking;
+    // A grant for this instance would leave the other results of the search refused.
+    const more = isState ? { state: true } : { queries: [name] };
+    const action = `${isState ? 'read the state of' : `call ${shown(name)} on`} the instances that the index ${shown(index.index)} finds`;
+    return found[0] === undefined
+      ? missingSearch(action, { ...index, ...more })
+      : { action, grant: { ...found[0], ...more } };
+  }
+
+  #toCall(kind: 'call' | 'query', calls: Batch['calls'], question: Batch['question']): MissingRight | undefined {
+    if (question === 'work') return { action: `retry or drop the effects and messages of ${this.#place}` };
     if (kind === 'query' && question === 'state') return this.toFollow();
     const refused = calls.find((call) => !this.mayCall(kind, call.name, question));
-    return refused && `call ${shown(refused.name)} on ${this.#place}`;
+    if (refused === undefined) return undefined;
+    const action = `call ${shown(refused.name)} on ${this.#place}`;
+    // No function of a machine has this name. As a command, it is the removal of the instance.
+    if (refused.name === STATE_CALL.name) return { action };
+    const names = [refused.name];
+    // A caller without the code does not know yet whether the name is a command or a query. It is only one of them.
+    const lists =
+      question === 'kind'
+        ? { commands: names, queries: names }
+        : kind === 'call'
+          ? { commands: names }
+          : { queries: names };
+    return { action, ...this.#grantOf(lists) };
   }
 
   mayCall(kind: 'call' | 'query', name: string, question?: Batch['question']): boolean {
@@ -71,10 +99,16 @@ export class InstanceRights {
     return isIn('queries') || (question === 'kind' && isIn('commands'));
   }
 
-  toFollow(): string | undefined {
-    return this.#grants.some(({ follow }) => follow === true)
-      ? undefined
-      : `follow the whole state of ${this.#place} (to follow a query, as a database requires, give the option query)`;
+  toFollow(): MissingRight | undefined {
+    if (this.#grants.some(({ follow }) => follow === true)) return undefined;
+    const action = `follow the whole state of ${this.#place} (to follow a query, as a database requires, give the option query)`;
+    return { action, ...this.#grantOf({ follow: true }) };
+  }
+
+  #grantOf(allowed: Pick<MachineGrant, 'commands' | 'queries' | 'follow'>): Omit<MissingRight, 'action'> {
+    const { machine, key } = this.#instance;
+    if (key !== undefined) return { grant: { machine, key, ...allowed } };
+    return { grant: { machine, all: true, ...allowed }, narrowing: 'It also opens the instances that have keys' };
   }
 
   get #place(): string {

@@ -1,5 +1,6 @@
 // What a token may do with the indexes of typed machines.
 import { utf8Encode } from '@flotilla/bytes/internal';
+import { shown } from '@flotilla/errors/internal';
 import type { KeyRange, MachineGrant } from '@flotilla/protocol';
 import {
   builtPrefix,
@@ -13,6 +14,7 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { contains } from './granted-keys.js';
+import type { MissingRight } from './missing-right.js';
 
 type SearchGrant = MachineGrant & { readonly index: string };
 
@@ -25,14 +27,12 @@ export function searchGrantsOf({ grants }: TokenRights, machine?: string): Searc
 
 /** Whether a range has only granted entries, or only the keys that say whether a granted index is complete. */
 export function maySearch(rights: TokenRights, keyspace: number, range: KeyRange): boolean {
-  return (
-    keyspace === SHARDED_KEYSPACE &&
-    searchGrantsOf(rights).some(
-      (grant) =>
-        grantsEntries(grant, range) ||
-        contains(prefixRange(utf8Encode(builtPrefix(grant.machine, grant.index))), mainRangeOf(range)),
-    )
-  );
+  return keyspace === SHARDED_KEYSPACE && searchGrantsOf(rights).some((grant) => isSearchOf(grant, range));
+}
+
+function isSearchOf(grant: SearchGrant, range: KeyRange): boolean {
+  const marks = prefixRange(utf8Encode(builtPrefix(grant.machine, grant.index)));
+  return grantsEntries(grant, range) || contains(marks, mainRangeOf(range));
 }
 
 export function grantsEntries(grant: SearchGrant, range: KeyRange): boolean {
@@ -49,6 +49,26 @@ function mainRangeOf(range: KeyRange): KeyRange {
     key: fromOneByteString(inMainLocation(key)),
     end: end === undefined ? end : fromOneByteString(inMainLocation(end)),
   };
+}
+
+/** The right to search an index, with more of its grant's fields. The request has the searched value only encoded. */
+export function missingSearch(action: string, grant: SearchGrant): MissingRight {
+  return { action, grant, narrowing: 'It opens the whole index, so add equals to open the entries of one value' };
+}
+
+/** What reading a range takes, if that lies within one index. Otherwise undefined. */
+export function toSearch(range: KeyRange): MissingRight | undefined {
+  const grant = indexAt(range.key);
+  if (grant === undefined || !isSearchOf(grant, range)) return undefined;
+  return missingSearch(`search these entries of the index ${shown(grant.index)}`, grant);
+}
+
+/** The index that has a key among its entries, or among the marks that say where it is complete. */
+export function indexAt(key: Uint8Array): SearchGrant | undefined {
+  const text = inMainLocation(toOneByteString(key));
+  if (!text.startsWith(INDEX_ROOT)) return undefined;
+  const [, machine, index] = /^(?:entry|built)\/([\w-]+)\/([\w-]+)\//.exec(text.slice(INDEX_ROOT.length)) ?? [];
+  return machine === undefined || index === undefined ? undefined : { machine, index };
 }
 
 export function isIndexKey(keyspace: number, key: Uint8Array): boolean {

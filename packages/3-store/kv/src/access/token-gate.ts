@@ -65,9 +65,10 @@ export class TokenGate {
   /** Checks an operation in a keyspace that may not exist yet. */
   authorizeIn(keyspace: string | number, operation: Command['operation']): void {
     if (typeof keyspace === 'number') return this.authorize({ kind: 'command', command: { keyspace, operation } });
-    this.authorize({ kind: 'keyspace', name: keyspace });
     const rights = { ...this.#rights, nameOf: () => keyspace };
+    // The operation comes first, since its refusal names the narrower grant.
     authorize(rights, { kind: 'command', command: { keyspace: namedKeyspace(1, 1), operation } });
+    this.authorize({ kind: 'keyspace', name: keyspace });
   }
 
   /** Checks a request that is no command. */

@@ -6,7 +6,6 @@ import {
   type ClusterHealth,
   clusterHealth,
   currentNodes,
-  healingSteps,
   idAndName,
   latestReport,
   nodeNames,
@@ -81,12 +80,20 @@ export function statusCommand(): Command {
         for (const text of releaseLines(typedMachines, (node) => idAndName(node, names), false)) line(`  ${text}`);
       }
       if (backups !== undefined) line(printable(backupsText(backups)));
-      for (const problem of health.problems) line(problemText(problem));
-      for (const step of healingSteps(answers)) line(step);
+      for (const text of problemLines(health)) line(text);
+      for (const step of health.healing) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
     }
     if (!nodes.some((node) => node.reachable)) process.exitCode = ExitCode.unavailable;
   });
+}
+
+/** Problems with the same advice stand together, and share its line. */
+function problemLines({ problems }: ClusterHealth): string[] {
+  return [...Map.groupBy(problems, ({ advice }) => advice)].flatMap(([advice, some]) => [
+    ...some.map(problemText),
+    `  ${advice}`,
+  ]);
 }
 
 function backupsText({ to, everyMs, isEncrypted, lastGoodMs, ageMs }: BackupStanding): string {

@@ -60,7 +60,10 @@ test('a small screen still shows the latest moves and any group without a reacha
   const moves = [{ group: 1, from: [2], to: [3], phase: 'copying' as const }];
   const otherGroups = [2, 3].map((group) => ({ ...PLACED, group }));
   const answers = [node(1, 0, 0, { moves: [] }), node(2, 0, 0, { metadataIndex: 2, moves, otherGroups })];
-  const lines = topLines({ ...twoSecondsApart(answers, answers), health: { state: 'healthy', problems: [] } }, 12);
+  const lines = topLines(
+    { ...twoSecondsApart(answers, answers), health: { state: 'healthy', problems: [], healing: [] } },
+    12,
+  );
   expect(lines).toHaveLength(12);
   expect(lines[0]).toContain('1/3 groups led, 1 moving');
   expect(lines[7]).toMatch(/^group 1 +2 +3 +copying$/);

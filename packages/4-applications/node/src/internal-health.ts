@@ -1,6 +1,5 @@
 // For the command `flotilla` only. These names may change in any release.
 export { clusterHealth, type ClusterHealth, failures, problemText } from './health/cluster-health.js';
-export { healingSteps } from './health/healing.js';
 export {
   currentNodes,
   idAndName,

@@ -1,9 +1,12 @@
-import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
+import { groupsOf, type NodeAnswer, type NodeReport } from '@flotilla/client/internal';
 import { incompatibleVersion } from '@flotilla/errors/internal';
 import { describe, expect, test } from 'vitest';
 import { answersOf, everywhere, inGroup1, type Scene, THREE } from '../../test/health-scene.js';
-import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
-import { clusterHealth } from './cluster-health.js';
+import { healthCheck, healthMetric } from '../http/host-status.js';
+import { ADVICE } from './advice.js';
+import { clusterHealth, ownHealth } from './cluster-health.js';
+import { reportsOf } from './known-nodes.js';
+import { CONNECTING_MS } from './unheard-peers.js';
 
 function verdict(scene: Scene): readonly string[] {
   const { state, problems } = clusterHealth(answersOf(scene));
@@ -11,6 +14,7 @@ function verdict(scene: Scene): readonly string[] {
 }
 
 const messages = (scene: Scene) => clusterHealth(answersOf(scene)).problems.map(({ message }) => message);
+const firstAdvice = (scene: Scene) => clusterHealth(answersOf(scene)).problems[0]?.advice;
 const leaders = (answers: readonly NodeAnswer[]) => groupsOf(answers).map(({ leader }) => leader);
 
 test('a cluster without problems is healthy, and one where no node answers is not', () => {
@@ -41,12 +45,13 @@ describe('a group has no leader', () => {
     const scene = { groups: [THREE, [1], [3]], down: [3] };
     expect(leaders(answersOf(scene))).toEqual([1, 1, undefined]);
     expect(verdict(scene)).toEqual(['unavailable', 'no_quorum', 'voters_missing', 'node_unreachable']);
-    expect(messages(scene)[0]).toMatch(/^no majority in group 2: .* are back: n3\. .*flotilla repair/);
+    expect(messages(scene)[0]).toMatch(/^no majority in group 2: .* are back: n3$/);
+    expect(firstAdvice(scene)).toContain('flotilla repair');
   });
 
   test('if it has no majority, whatever its last leader says', () => {
     expect(leaders(answersOf({ down: [2, 3] }))).toEqual([undefined, undefined]);
-    expect(messages({ down: [2, 3] })[0]).toContain('flotilla recover');
+    expect(firstAdvice({ down: [2, 3] })).toContain('flotilla recover');
   });
 
   test('if the leader that its followers remember is down, or has stepped down', () => {
@@ -134,6 +139,61 @@ test('a server derives the health of the cluster from its own view, and stays re
   expect(healthCheck(health)).toMatchObject({ ok: true, warning: true, detail: expect.stringContaining('group 2') });
   const kinds = healthMetric(health).samples.flatMap(({ labels, value }) => (value > 0 ? labels['kind'] : []));
   expect(kinds).toEqual(['no_quorum', 'node_unreachable', 'voters_missing']);
+});
+
+describe('a server that hears none of its peers', () => {
+  const silent = (uptimeMs: number, error: string | null) => (report: NodeReport) => ({
+    uptimeMs,
+    replaceDeadAfterMs: 600_000,
+    peers: report.peers.map((peer) => ({ ...peer, alive: false, error })),
+  });
+  const healthAt = (uptimeMs: number, error: string | null = null) =>
+    ownHealth(reportsOf(answersOf({ changes: { 1: silent(uptimeMs, error) } }))[0]!);
+
+  test('gives no verdict on them right after its start', () => {
+    expect(healthAt(500)).toMatchObject({ state: 'degraded', problems: [{ kind: 'connecting' }], healing: [] });
+  });
+
+  test('is not taken for a broken link by a command that reaches all', () => {
+    expect(verdict({ changes: { 1: silent(500, null) } })).toEqual(['degraded', 'connecting']);
+  });
+
+  test.each([
+    ['its start is over', healthAt(CONNECTING_MS)],
+    ['its connections have failed', healthAt(500, 'Unreachable')],
+  ])('is unavailable once %s, and advises neither a recovery nor a repair', (_, health) => {
+    expect([health.state, health.problems[0]?.kind]).toEqual(['unavailable', 'no_quorum']);
+    expect(JSON.stringify([health, healthCheck(health)])).not.toMatch(/recover|repair/);
+  });
+});
+
+test('a server that has just started does not take a leader that it has not heard yet for an election', () => {
+  const kindsAt = (uptimeMs: number) => {
+    const change = (report: NodeReport) => ({ uptimeMs, ...inGroup1({ leader: 0, catchingUp: true })(report) });
+    return ownHealth(reportsOf(answersOf({ changes: { 2: change } }))[1]!).problems.map(({ kind }) => kind);
+  };
+  expect([kindsAt(500), kindsAt(CONNECTING_MS)]).toEqual([['connecting'], ['no_leader']]);
+});
+
+test('a server that has just started does not judge the members that a group had earlier in its log', () => {
+  const change = (report: NodeReport) => ({ uptimeMs: 500, ...inGroup1({ voters: [3], catchingUp: true })(report) });
+  const [, report] = reportsOf(answersOf({ down: [3], changes: { 2: change } }));
+  const about = ownHealth(report!).problems.filter(({ groups }) => groups.includes(1));
+  expect(about.map(({ kind }) => kind)).toEqual(['connecting']);
+});
+
+test('a server that still opens its groups says only that it is not ready', () => {
+  const [report] = reportsOf(answersOf({ changes: { 1: () => ({ lifecycle: 'restarting', groups: [] }) } }));
+  expect(ownHealth(report!).problems.map(({ kind }) => kind)).toEqual(['node_not_ready']);
+});
+
+test('a server says what heals by itself', () => {
+  const [report] = reportsOf(answersOf({ down: [3], changes: everywhere({ replaceDeadAfterMs: 600_000 }) }));
+  expect(ownHealth(report!).healing).toEqual([expect.stringContaining('n3')]);
+});
+
+test('no kind of problem advises a recovery by itself', () => {
+  expect(Object.values(ADVICE).join()).not.toMatch(/flotilla (recover|repair)/);
 });
 
 test('servers of earlier releases are named', () => {
@@ -229,12 +289,12 @@ describe('the health names', () => {
     const error = incompatibleVersion('level 11', 'level 10', 'too old');
     const answers = answersOf({ down: [2, 3] }).map((answer) => (answer.reachable ? answer : { ...answer, error }));
     const { problems } = clusterHealth(answers);
-    expect(problems[0]).toMatchObject({ kind: 'no_quorum', message: expect.not.stringContaining('recover') });
+    expect(problems[0]).toMatchObject({ kind: 'no_quorum', advice: expect.not.stringContaining('recover') });
   });
 
   test('no repair as the cure for a group that has stopped at a command', () => {
     const stopped = inGroup1({ stopped: 'a bug' });
     const { problems } = clusterHealth(answersOf({ changes: { 1: stopped, 2: stopped, 3: stopped } }));
-    expect(problems[0]).toMatchObject({ kind: 'no_quorum', message: expect.not.stringContaining('repair') });
+    expect(problems[0]).toMatchObject({ kind: 'no_quorum', advice: expect.not.stringContaining('repair') });
   });
 });

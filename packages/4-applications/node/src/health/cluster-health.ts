@@ -1,6 +1,7 @@
-import { groupsOf, type NodeAnswer } from '@flotilla/client/internal';
+import { groupsOf, type NodeAnswer, type NodeReport } from '@flotilla/client/internal';
 import { backupProblems } from './backup-problems.js';
 import { groupProblems } from './group-problems.js';
+import { healingSteps } from './healing.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
 import { machineProblems } from './machine-problems.js';
@@ -11,21 +12,29 @@ import { rolloutProblems } from './rollout-problems.js';
 import { tenantProblems } from './tenant-problems.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
 
-/** The health of a cluster. All commands, pages and metrics get it from `clusterHealth`. */
+/** The health of a cluster. All commands, pages and metrics get it from `clusterHealth` or `ownHealth`. */
 export interface ClusterHealth {
   /** The worst severity among the problems; `healthy` if there are only warnings. */
   readonly state: 'healthy' | 'degraded' | 'unavailable';
   /** The worst first. */
   readonly problems: readonly Problem[];
+  /** What the cluster does by itself, and which replicas move. One printable line each. */
+  readonly healing: readonly string[];
 }
 
 const WORST_FIRST = ['unavailable', 'degraded', 'warning'] as const;
 
-/**
- * Computes the health of a cluster from the answers of its nodes. With the answer of one node, this is that node's
- * view.
- */
+/** The health of a cluster, from the answers of all its nodes. */
 export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
+  return healthOf(answers, false);
+}
+
+/** The health of the cluster as one server sees it. */
+export function ownHealth(report: NodeReport): ClusterHealth {
+  return healthOf([{ reachable: true, endpoint: '', report }], true);
+}
+
+function healthOf(answers: readonly NodeAnswer[], isOwnView: boolean): ClusterHealth {
   const reports = reportsOf(withoutRemoved(answers));
   const groups = groupsOf(answers);
   const names = nodeNames(answers);
@@ -37,7 +46,7 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
     return members.some((other) => other !== node && names.get(other) === name) ? `${name} (node ${node})` : name;
   };
   const problems = [
-    ...groupProblems(groups, reports, nameOf, answers.some(meetsOldServer)),
+    ...groupProblems(groups, reports, nameOf, { isOwnView, hasOldServers: answers.some(meetsOldServer) }),
     ...nodeProblems(answers, groups, nameOf),
     ...trailingProblems(trailingReplicas(groups), nameOf),
     ...moveProblems(reports, nameOf),
@@ -49,7 +58,7 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
     ...backupProblems(reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';
-  return { state: worst === 'warning' ? 'healthy' : worst, problems };
+  return { state: worst === 'warning' ? 'healthy' : worst, problems, healing: healingSteps(answers) };
 }
 
 function meetsOldServer(answer: NodeAnswer): boolean {

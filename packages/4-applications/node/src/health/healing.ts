@@ -2,6 +2,7 @@ import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/i
 import { printable } from '../log/printable.js';
 import { idAndName, latestReport, nodeNames, reportsOf } from './known-nodes.js';
 import { groupList, timeText } from './problem.js';
+import { unheardPeers } from './unheard-peers.js';
 
 /** What the cluster does by itself about its problems, and which replicas move. One printable line each. */
 export function healingSteps(answers: readonly NodeAnswer[]): string[] {
@@ -22,8 +23,9 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
       voters.filter((id) => !liveVoters.includes(id) && !leaving(group).includes(id)),
     );
   const kept = cordons.flatMap(({ node, untilMs }) => (untilMs === undefined ? [] : node));
+  const unheard = reports.flatMap(unheardPeers);
   const away = [...new Set(missing)]
-    .filter((node) => !stopped.includes(node) && !kept.includes(node))
+    .filter((node) => !stopped.includes(node) && !kept.includes(node) && !unheard.includes(node))
     .sort((a, b) => a - b);
   const ways = Map.groupBy(moves, ({ from, to }) =>
     [...(from.length > 0 ? [`from ${named(from)}`] : []), ...(to.length > 0 ? [`to ${named(to)}`] : [])].join(' '),

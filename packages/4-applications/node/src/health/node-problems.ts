@@ -7,6 +7,7 @@ import type { MemoryStatus } from '../server/data-memory.js';
 import type { DiskStatus } from '../server/folder-watch.js';
 import { currentNodes, latestReport, reportsOf } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
+import { connectingProblems, unheardPeers } from './unheard-peers.js';
 
 const DAY_SECONDS = 86_400;
 const CERTIFICATE_WARNING_SECONDS = 30 * DAY_SECONDS;
@@ -30,6 +31,7 @@ export function nodeProblems(
     ({ id, state, addresses }) => state !== 'decommissioned' && (addresses.length > 0 || voters.has(id)),
   );
   const problems = [
+    ...connectingProblems(reports, nameOf),
     ...silent.map((answer) => silence(answer, nameOf)),
     ...members
       .filter(({ id }) => !silent.some((answer) => answer.id === id))
@@ -48,7 +50,7 @@ function withReplacedNodes(problems: readonly Problem[], empty: ReadonlySet<numb
     const [node = 0] = found.nodes;
     if (!empty.has(node) || !isFailure(found)) return found;
     const advice = `No group needs it. Mend it, or run "flotilla members remove ${node}"`;
-    return problem('node_replaced', `${found.message}. ${advice}`, found);
+    return problem('node_replaced', `${found.message}. ${advice}`, { nodes: found.nodes, groups: found.groups });
   });
 }
 
@@ -104,7 +106,9 @@ function silence({ id, endpoint, error }: Extract<NodeAnswer, { readonly reachab
 
 /** A member's problems, as its peers report them. */
 function seenByOthers({ id, quotaExceeded }: PeerReport, reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
-  const cutOff = reports.filter(({ peers }) => peers.some((peer) => peer.id === id && !(peer.alive ?? peer.connected)));
+  const cutOff = reports
+    .filter(({ peers }) => peers.some((peer) => peer.id === id && !(peer.alive ?? peer.connected)))
+    .filter((report) => !unheardPeers(report).includes(id));
   const from = cutOff.map((report) => nameOf(report.id)).join(', ');
   const about = { nodes: [id] };
   if (cutOff.length > 0) return [problem('node_unreachable', `${nameOf(id)} cannot be reached from ${from}`, about)];

@@ -1,4 +1,5 @@
 import { printable } from '../log/printable.js';
+import { ADVICE } from './advice.js';
 
 /**
  * How bad each kind of problem is. `unavailable`: requests fail. `degraded`: the cluster serves, but with less
@@ -11,6 +12,7 @@ export const SEVERITIES = {
   no_leader: 'unavailable',
   quota_exceeded: 'unavailable',
   release_blocks_groups: 'unavailable',
+  connecting: 'degraded',
   node_unreachable: 'degraded',
   node_not_ready: 'degraded',
   storage: 'degraded',
@@ -73,17 +75,19 @@ export interface Problem {
   readonly severity: (typeof SEVERITIES)[ProblemKind];
   /** One printable line. */
   readonly message: string;
+  /** What heals by itself, and what to do. */
+  readonly advice: string;
   readonly nodes: readonly number[];
   readonly groups: readonly number[];
 }
 
-/** A problem, with the nodes and groups that it is about. */
+/** A problem, with the nodes and groups that it is about. Its advice is that of its kind, unless it has its own. */
 export function problem(
   kind: ProblemKind,
   message: string,
-  { nodes = [], groups = [] }: Partial<Pick<Problem, 'nodes' | 'groups'>> = {},
+  { nodes = [], groups = [], advice = ADVICE[kind] }: Partial<Pick<Problem, 'nodes' | 'groups' | 'advice'>> = {},
 ): Problem {
-  return { kind, severity: SEVERITIES[kind], message: printable(message), nodes, groups };
+  return { kind, severity: SEVERITIES[kind], message: printable(message), advice, nodes, groups };
 }
 
 /** A time in few words, rounded up to seconds, or to the nearest minute, hour or day. */

@@ -1,9 +1,8 @@
 import type { DroppedBackups } from '@flotilla/backups/internal';
-import type { NodeReport } from '@flotilla/client';
 import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { backupStanding } from '../health/backup-problems.js';
-import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
+import { type ClusterHealth, failures } from '../health/cluster-health.js';
 import { SEVERITIES } from '../health/problem.js';
 import type { HostStatus } from '../server/open-node.js';
 
@@ -13,11 +12,6 @@ export type OwnReport = NodeStatus &
 
 /** The body of `/status`: the permitted fields of that view, and the health that follows from them. */
 export type ServerStatus = OwnReport & { readonly health: ClusterHealth };
-
-/** The health of the cluster as one server sees it. */
-export function ownHealth(report: NodeReport): ClusterHealth {
-  return clusterHealth([{ reachable: true, endpoint: '', report }]);
-}
 
 /** The check of `/readyz`. It never fails: a server must not be taken out of service for the failure of another. */
 export function healthCheck(health: ClusterHealth): ReadinessCheck {

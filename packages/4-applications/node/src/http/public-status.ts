@@ -3,7 +3,8 @@
 import type { Readiness, ReadinessCheck } from '@flotilla/cluster';
 import { isErrorCode } from '@flotilla/errors/internal';
 import type { DeploysReport, MachinesReport, TenantsReport } from '@flotilla/kv/internal/endpoint';
-import { ownHealth, type OwnReport, type ServerStatus } from './host-status.js';
+import { ownHealth } from '../health/cluster-health.js';
+import type { OwnReport, ServerStatus } from './host-status.js';
 import { eachValue, type Permitted, permittedPart } from './permitted-fields.js';
 
 /** Stands for a text that is withheld. */

@@ -2,7 +2,9 @@ import { join } from 'node:path';
 import { findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import type { Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { ADVICE } from '../../../packages/4-applications/node/src/health/advice.js';
 import { connect } from '../../server/e2e/harness/client.js';
+import { step } from '../../server/e2e/harness/step.js';
 import { OpenBrowser } from './open-browser.js';
 
 const GROUPS = 3;
@@ -90,14 +92,48 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
     await table.locator('.scroll-hint').waitFor();
   });
 
-  test('shows that a server is down', async () => {
+  test('tells a server that is down, frozen, restarted or alone apart, and marks old data', async () => {
     await using own = await Fleet.start(join(folder.path, 'gone'), { groups: 1 });
     await using page = await open(own);
-    await own.at(3).kill();
-    await page
-      .getByTestId('standing')
-      .getByText(`${own.at(3).name} cannot be reached from ${own.at(1).name}`)
-      .waitFor();
+    const standing = page.getByTestId('standing');
+    const stands = (kind: string) => page.locator(`[data-testid=standing][data-kind=${kind}]`).waitFor();
+    const oldGroups = page.locator('.dated.old').getByTestId('group-1');
+    const age = page.locator('.age');
+
+    await step('a peer is killed: the problem comes with its advice, and with what heals by itself', async () => {
+      await own.at(3).kill();
+      await standing.getByText(`${own.at(3).name} cannot be reached from ${own.at(1).name}`).waitFor();
+      await standing.getByText(ADVICE.node_unreachable).waitFor();
+      await standing.getByText('healing:').waitFor();
+    });
+
+    await step('the server freezes: its data stays, with an age that grows', async () => {
+      own.at(1).pause();
+      await Promise.all([stands('silent'), oldGroups.waitFor()]);
+      await age.filter({ hasNotText: await age.innerText() }).waitFor();
+      own.at(1).resume();
+      await age.waitFor({ state: 'detached' });
+    });
+
+    await step('the server is killed: its data stays, and is marked', async () => {
+      await own.at(1).kill();
+      await Promise.all([stands('silent'), oldGroups.waitFor()]);
+    });
+
+    await step('it restarts and stays alone: that becomes an outage, but never advises a recovery', async () => {
+      own.at(2).pause();
+      own.at(1).start();
+      await until('the page shows the outage', async () => {
+        expect(await standing.innerText()).not.toMatch(/recover|repair/);
+        return (await standing.getByText(ADVICE.no_quorum).count()) > 0;
+      });
+      await stands('unavailable');
+      expect(await age.count()).toBe(0);
+      own.at(2).resume();
+      await stands('degraded');
+    });
+    // The browser logs each request to a server that is down or starts.
+    expect(browser.errors.splice(0).filter((error) => !error.startsWith('Failed to load resource'))).toEqual([]);
   });
 
   test('is read-only', async () => {

@@ -1,7 +1,8 @@
 // How `flotilla machine` prints calls, effects and messages.
 import { inspect, type InspectOptions } from 'node:util';
-import type { FailedTimer, Failure, OutboxItem, WorkItem } from '@flotilla/client';
+import type { FailedTimer, OutboxItem, WorkItem } from '@flotilla/client';
 import type { RestoreReport } from '@flotilla/machine';
+import { failureText } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { chosenKey } from '@flotilla/protocol/internal';
 
@@ -34,11 +35,6 @@ function stateText({ failures, interruptions, failed, isCommand }: OutboxItem, s
   if (state === 'waiting') return failures > 0 ? `waits after ${failures} failed attempts` : 'waits';
   if (state === 'parked') return `is parked after ${interruptions} interrupted attempts`;
   return state === 'handled' ? `failed, and ${failed} was told` : 'failed';
-}
-
-function failureText({ name, message, code, cause }: Failure): string {
-  const own = `${name}: ${message}${code === undefined ? '' : ` (${code})`}`;
-  return cause === undefined ? own : `${own}, caused by ${failureText(cause as Failure)}`;
 }
 
 export function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {

@@ -28,6 +28,7 @@ test('locks are listed in pages, with their holders and waiters', () =>
         {
           name: 'job/a',
           contenderCount: 25,
+          holderCount: 1,
           contenders: [holder, ...Array.from({ length: 19 }, () => ({ holds: false }))],
         },
       ],
@@ -38,6 +39,14 @@ test('locks are listed in pages, with their holders and waiters', () =>
     const { cursor } = await a.json('GET /locks?limit=1');
     expect(await a.verdict(`GET /locks?prefix=other&cursor=${cursor}`)).toBe('422 CursorInvalid');
     expect(await a.verdict('GET /locks?cursor=*')).toBe('422 CursorInvalid');
+  }));
+
+test('the holders of a shared lock are counted before the list is cut', () =>
+  served(ONE_GROUP, async ({ a, db, sleep }) => {
+    await Promise.all(Array.from({ length: 25 }, () => db.lock('report', { shared: true })));
+    db.lock('report').catch(() => {});
+    await sleep(1_000);
+    expect(await pagesOf(a, 'GET /locks?', 'locks')).toMatchObject([[{ contenderCount: 26, holderCount: 25 }]]);
   }));
 
 test('instances are listed once each, however many keys they have', () =>

@@ -12,6 +12,7 @@ export {
   storedCallOf,
   TAKES_DELTAS,
 } from './calls.js';
+export { failureText } from './stored/failure-text.js';
 export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
 export {

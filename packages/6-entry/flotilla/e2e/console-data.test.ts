@@ -13,6 +13,8 @@ const { connect, createTokenKey, defineMachine, replicate, signToken } = (await 
 const MARKUP = '<img src=x onerror="document.title=1">';
 const USERS = Array.from({ length: 120 }, (_, at) => `user/${String(at).padStart(3, '0')}`);
 
+const REFUSED = Object.assign(new Error('nobody listens'), { code: 'ECONNREFUSED' });
+
 const hall = defineMachine({
   initial: () => new Map<string, string>(),
   commands: {
@@ -27,7 +29,7 @@ const hall = defineMachine({
   },
   indexes: { byGuest: (seats) => new Set(seats.values()) },
   effects: {
-    mail: (guest: string) => Promise.reject(new Error(`no address for ${guest}`)),
+    mail: (guest: string) => Promise.reject(new Error(`no address for ${guest}`, { cause: REFUSED })),
     print: (_seat: string) => new Promise(() => {}),
   },
 });
@@ -52,6 +54,7 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       db.put('long', `\u202e${'x'.repeat(100_000)}end`),
       db.keyspace('shop').put('stock', '7'),
       db.keyspace('shop').put('order', JSON.stringify({ note: MARKUP })),
+      ...Array.from({ length: 25 }, () => db.lock('readers', { shared: true, ttlMs: 600_000 })),
       db.lock('unnamed', { ttlMs: 600_000 }),
       db.machine<typeof hall>('hall').of(MARKUP).hold('A7', MARKUP),
       db.lock(MARKUP, { value: 'worker 1', ttlMs: 600_000 }),
@@ -127,6 +130,8 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       expect(await rowWith(page, MARKUP).innerText()).toMatch(
         /worker 1 fencing token \d+\s+worker 2 fencing token \d+$/,
       );
+      const [holders, waiters] = await rowWith(page, 'readers').locator('td').allInnerTexts();
+      expect([holders, waiters?.trim()]).toEqual([expect.stringContaining('25 in all'), 'nobody']);
       expect(await rowWith(page, 'unnamed').innerText()).toContain(`pid ${process.pid} on `);
       await page
         .getByRole('region', { name: 'Memory' })
@@ -141,6 +146,7 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       expect(await rowWith(page, 'release("A7")').innerText()).toMatch(/in (2 h|1 h 59 min)$/);
       await rowWith(page, 'print("A7")').waitFor();
       expect(await rowWith(page, 'mail(').innerText()).toContain(`Error: no address for ${MARKUP}`);
+      expect(await rowWith(page, 'mail(').innerText()).toContain(REFUSED.code);
     }));
 
   test('begin with the machines and their counts, and search an index', () =>
@@ -163,10 +169,11 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       await page.getByLabel('State').selectOption('handled');
       await press(page, 'Show');
       expect(await rowWith(page, 'mail(').innerText()).toContain(`Error: no address for ${MARKUP}`);
+      expect(await rowWith(page, 'mail(').innerText()).toContain(REFUSED.code);
       expect(await page.locator('tbody tr').count()).toBe(1);
     }));
 
-  test('show what a token may read, and nothing without one', async () => {
+  test('show what a token may read, name the grant that it lacks, and ask for another once it has ended', async () => {
     const { db, url } = await start('token');
     const { privateKey, publicKey } = await createTokenKey();
     await db.admin.tokens.addKey(publicKey);
@@ -174,10 +181,33 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
     await visit(`${url}#keys`, async (page) => {
       await page.getByLabel('Token').fill(token);
       await press(page, 'Use');
-      await page.getByRole('alert').getByText('the token may not read').waitFor();
+      await page.getByRole('alert').getByText('--all read').waitFor();
       await page.getByLabel('Prefix').fill('user/11');
       await press(page, 'Show');
       expect(await keysOn(page, 1)).toEqual(USERS.slice(110));
+      for (const name of ['Machines', 'Work']) {
+        await page.getByRole('link', { name }).click();
+        await page.getByLabel(name === 'Work' ? 'State' : 'Index').waitFor();
+        await page.getByRole('alert').getByText('--read _machine/').waitFor();
+      }
+
+      const enter = async (subject: string): Promise<void> => {
+        const grants = [{ prefix: '_machine/', allow: ['read'] }] as const;
+        await page.getByLabel('Token').fill(await signToken(privateKey, { subject, grants }));
+        await press(page, 'Use');
+      };
+      await press(page, 'Use another token');
+      await enter('bob');
+      await rowWith(page, 'print("A7")').waitFor();
+      await page.getByRole('link', { name: 'Cluster' }).click();
+      await rowWith(page, 'byGuest').waitFor();
+      // A revocation is refused as an expiry is, and needs no wait.
+      await db.admin.tokens.revoke('bob');
+      await page.locator('.dated.old').getByText('byGuest').waitFor();
+      await enter('cyd');
+      await page.getByLabel('Token').waitFor({ state: 'detached' });
+      await rowWith(page, 'byGuest').waitFor();
+      expect(await page.locator('.dated.old').count()).toBe(0);
     });
   });
 

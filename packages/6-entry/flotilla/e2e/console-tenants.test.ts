@@ -76,6 +76,15 @@ test.skipIf(findChromium() === undefined)(
       .setInputFiles({ name: 'text', mimeType: 'text/plain', buffer: Buffer.from('some text') });
     await page.getByRole('button', { name: 'Copy in' }).click();
     expect(await page.getByRole('alert').innerText()).toContain('SQLite database');
+    const outcome = page.getByRole('region', { name: 'Outcome' });
+    await page.setViewportSize({ width: 390, height: 400 });
+    for (const top of [0, 10_000]) {
+      await page.evaluate(`scrollTo(0, ${top})`);
+      const { y, height } = (await outcome.boundingBox())!;
+      expect([y >= 0, y + height <= 400], `scrolled to ${top}`).toEqual([true, true]);
+    }
+    await outcome.getByRole('button', { name: 'Dismiss' }).click();
+    await outcome.waitFor({ state: 'detached' });
   },
 );
 

@@ -1,3 +1,5 @@
+import type { NamedGrant } from './grant-command.js';
+
 /** The server's own limit is 10 s; its answer says more than ours would (ms). */
 const TIMEOUT_MS = 15_000;
 
@@ -12,19 +14,32 @@ export function keyQuery(key: string | null | undefined): Query {
 /** An error that the HTTP API has answered with. */
 export class ApiError extends Error {
   readonly status: number;
+  /** Whether the request is known to have changed nothing. */
+  readonly isDefinite: boolean;
+  /** The grant that the token lacks, if that is the reason. */
+  readonly grant: NamedGrant | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, { message, outcome, details }: ErrorFields) {
     super(message);
     this.status = status;
+    this.isDefinite = outcome === 'definite';
+    this.grant = details?.grant === undefined ? undefined : (JSON.parse(details.grant) as NamedGrant);
   }
 }
 
 /** Calls the HTTP API of the server that sent this page, with the rights of a token or of this computer. */
 export class ApiReader {
+  /** When the last request has succeeded, in ms since 1970. */
+  heardAtMs: number | undefined;
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #refused: (error: ApiError) => void;
 
-  /** @param token - Empty for none */
-  constructor(token: string) {
+  /**
+   * @param token - Empty for none
+   * @param refused - Called whenever the server asks for a token, or for another one
+   */
+  constructor(token: string, refused: (error: ApiError) => void) {
+    this.#refused = refused;
     this.#headers = token === '' ? {} : { authorization: `Bearer ${token}` };
   }
 
@@ -49,15 +64,26 @@ export class ApiReader {
       value === undefined ? [] : [`${name}=${percentEncoded(value)}`],
     );
     const response = await fetch(`/v1/${route}?${query.join('&')}`, { ...request, headers: this.#headers });
-    if (response.ok) return response;
+    if (response.ok) {
+      this.heardAtMs = Date.now();
+      return response;
+    }
     const text = await response.text();
     const isJson = response.headers.get('content-type')?.startsWith('application/json') === true;
-    throw new ApiError(response.status, isJson ? (JSON.parse(text) as ErrorAnswer).error.message : text);
+    const error = new ApiError(
+      response.status,
+      isJson ? (JSON.parse(text) as { error: ErrorFields }).error : { message: text },
+    );
+    if (error.status === 401) this.#refused(error);
+    throw error;
   }
 }
 
-interface ErrorAnswer {
-  readonly error: { readonly message: string };
+/** Only the message is there if a proxy has answered. */
+interface ErrorFields {
+  readonly message: string;
+  readonly outcome?: string;
+  readonly details?: { readonly grant?: string };
 }
 
 function percentEncoded(value: string | number | boolean | Uint8Array): string {

@@ -1,6 +1,8 @@
 import type { VNode } from 'preact';
-import { useMemo } from 'preact/hooks';
-import { ApiError, ApiReader } from './api-reader.js';
+import { Dated, useOldAge } from '../view/dated.js';
+import type { Access } from './access.js';
+import type { Actions } from './actions.js';
+import { ApiError } from './api-reader.js';
 import { KeysView } from './keys-view.js';
 import { Outcome } from './listing.js';
 import { LocksView } from './locks-view.js';
@@ -13,14 +15,14 @@ export type DataTab = 'keys' | 'locks' | 'machines' | 'work' | 'tenants';
 
 interface DataViewProps extends Omit<MachinesViewProps, 'api'> {
   readonly tab: DataTab;
-  /** Empty for none. */
-  readonly token: string;
-  readonly setToken: (token: string) => void;
+  readonly access: Access;
+  readonly actions: Actions;
 }
 
 /** The user's data, as far as the HTTP API shows it to this page. */
-export function DataView({ tab, token, setToken, databases, ...machines }: DataViewProps): VNode {
-  const api = useMemo(() => new ApiReader(token), [token]);
+export function DataView({ tab, access, actions, databases, ...machines }: DataViewProps): VNode | null {
+  const { api, hasToken, refusal, setToken } = access;
+  const ageMs = useOldAge({ heardAtMs: api.heardAtMs, hasFailed: refusal !== undefined }, Infinity);
   // This first request also shows whether the API is on, and whether it needs a token.
   const reading = useReading((signal) => api.get<{ keyspaces: string[] }>('keyspaces', {}, signal), [api, tab]);
   const status = reading.error instanceof ApiError ? reading.error.status : undefined;
@@ -35,27 +37,24 @@ export function DataView({ tab, token, setToken, databases, ...machines }: DataV
       </section>
     );
   }
-  if (status === 401 && token === '') return <TokenForm use={setToken} />;
+  // The page shows the form for a token.
+  if (status === 401) return null;
   const database = databases.find((name) => name === machines.chosen) ?? databases[0];
   const keyspaces = reading.answer?.keyspaces ?? [];
   return (
     <>
-      <Outcome reading={reading}>
-        {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
-        {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
-        {tab === 'machines' ? <MachinesView {...{ api, databases }} {...machines} /> : null}
-        {tab === 'tenants' && database !== undefined ? (
-          <TenantsView
-            key={database}
-            {...{ api, database, databases }}
-            choose={machines.choose}
-            period={machines.period}
-            hasToken={token !== ''}
-          />
-        ) : null}
-        {tab === 'work' ? <WorkView api={api} /> : null}
-      </Outcome>
-      {token === '' ? null : (
+      <Dated ageMs={ageMs}>
+        <Outcome reading={reading}>
+          {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
+          {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
+          {tab === 'machines' ? <MachinesView {...{ api, databases }} {...machines} /> : null}
+          {tab === 'tenants' && database !== undefined ? (
+            <TenantsView key={database} {...{ api, database, databases, hasToken, actions }} choose={machines.choose} />
+          ) : null}
+          {tab === 'work' ? <WorkView api={api} /> : null}
+        </Outcome>
+      </Dated>
+      {!hasToken || refusal !== undefined ? null : (
         <p class="note empty">
           You see what your token may read.{' '}
           <button type="button" class="link" onClick={() => setToken('')}>
@@ -64,28 +63,5 @@ export function DataView({ tab, token, setToken, databases, ...machines }: DataV
         </p>
       )}
     </>
-  );
-}
-
-function TokenForm({ use }: { readonly use: (token: string) => void }): VNode {
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    use((new FormData(event.currentTarget as HTMLFormElement).get('token') as string).trim());
-  };
-  return (
-    <section class="card" aria-label="Data">
-      <h2>This server shows data only to a token</h2>
-      <form class="search" onSubmit={submit}>
-        <label>
-          Token
-          <input name="token" type="password" autocomplete="off" required />
-        </label>
-        <button class="primary">Use</button>
-      </form>
-      <p class="note">
-        This one reads all of the default keyspace:{' '}
-        <code>flotilla token create --key token-key.json --subject me --all read --read _machine/</code>
-      </p>
-    </section>
   );
 }

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { printable } from './shown-text.js';
+import { Failure } from './failure.js';
 import { type Reading, useReading } from './use-reading.js';
 
 /** One page of a listing. `Start` says where a page begins. */
@@ -69,13 +69,7 @@ export function Listing<Entry, Start>({ children, read, show, ifEmpty, changes }
 /** Its children once the read has succeeded; until then, that it runs or why it failed. */
 export function Outcome(props: { readonly reading: Reading<unknown>; readonly children: ComponentChildren }): VNode {
   const { answer, error } = props.reading;
-  if (error !== undefined) {
-    return (
-      <p class="failure" role="alert">
-        {printable(error.message)}
-      </p>
-    );
-  }
+  if (error !== undefined) return <Failure error={error} />;
   return answer === undefined ? <p class="note empty">Reading…</p> : <>{props.children}</>;
 }
 

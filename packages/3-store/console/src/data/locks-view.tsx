@@ -9,6 +9,7 @@ interface Queue {
   readonly name?: string;
   readonly nameBase64?: string;
   readonly contenderCount: number;
+  readonly holderCount: number;
   readonly contenders: readonly Contender[];
 }
 
@@ -53,16 +54,16 @@ export function LocksView({
   );
 }
 
-function cellsOf({ name, nameBase64, contenders, contenderCount }: Queue): VNode[] {
+function cellsOf({ name, nameBase64, contenders, contenderCount, holderCount }: Queue): VNode[] {
   return [
     <StoredText text={name} base64={nameBase64} />,
-    <Contenders shown={contenders.filter(({ holds }) => holds)} further={0} />,
-    <Contenders shown={contenders.filter(({ holds }) => !holds)} further={contenderCount - contenders.length} />,
+    <Contenders shown={contenders.filter(({ holds }) => holds)} count={holderCount} />,
+    <Contenders shown={contenders.filter(({ holds }) => !holds)} count={contenderCount - holderCount} />,
   ];
 }
 
-/** @param props.further - How many the API has left out. With a shared lock, these may be holders too */
-function Contenders({ shown, further }: { readonly shown: readonly Contender[]; readonly further: number }): VNode {
+/** @param props.count - Includes those that the API has left out */
+function Contenders({ shown, count }: { readonly shown: readonly Contender[]; readonly count: number }): VNode {
   return (
     <ul>
       {shown.map(({ token, value, valueBase64, shared }) => (
@@ -74,8 +75,12 @@ function Contenders({ shown, further }: { readonly shown: readonly Contender[]; 
           </span>
         </li>
       ))}
-      {further > 0 ? <li class="note">{further} more in the queue</li> : null}
-      {shown.length + further === 0 ? <li class="note">nobody</li> : null}
+      {count > shown.length ? (
+        <li class="note">
+          {count} in all, of which {count - shown.length} are not shown
+        </li>
+      ) : null}
+      {count === 0 ? <li class="note">nobody</li> : null}
     </ul>
   );
 }

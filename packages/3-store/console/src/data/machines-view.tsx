@@ -25,16 +25,15 @@ export interface MachinesViewProps {
   /** The machine that the search begins with. Empty for all. */
   readonly chosen: string;
   readonly choose: (machine: string) => void;
-  /** The counts are read again when it changes. */
-  readonly period: number;
 }
 
 /**
  * The typed machines, and their instances by key or by an index. One opens beside the list, with its state and its
  * work.
  */
-export function MachinesView({ api, databases, chosen, choose, period }: MachinesViewProps): VNode {
-  const totals = useMachineTotals(api, period);
+export function MachinesView({ api, databases, chosen, choose }: MachinesViewProps): VNode {
+  const polled = useMachineTotals(api);
+  const totals = polled.answer?.machines ?? [];
   const [opened, open] = useState<InstanceName>();
   const read = async (
     { machine = chosen, index, equals, prefix }: Search,
@@ -71,7 +70,7 @@ export function MachinesView({ api, databases, chosen, choose, period }: Machine
   const indexes = totals.filter(({ machine }) => machine === (chosen || machine)).flatMap((total) => total.indexes);
   return (
     <>
-      <MachineTotals totals={totals} choose={choose} />
+      <MachineTotals totals={polled} choose={choose} />
       <Listing key={chosen} read={read} show={show} ifEmpty="No instances.">
         <Field
           label="Machine"

@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { Dated } from '../view/dated.js';
 import { Table } from '../view/table.js';
-import { ApiError, type ApiReader } from './api-reader.js';
+import type { ApiReader } from './api-reader.js';
 import { printable } from './shown-text.js';
-import { useReading } from './use-reading.js';
+import { usePolling } from './use-polling.js';
 
 /** As the HTTP API lists it. */
 interface Release {
@@ -25,45 +25,35 @@ interface Releases {
 interface ReleasesViewProps {
   readonly api: ApiReader;
   readonly database: string;
-  /** The releases are read again when it changes. */
-  readonly period: number;
 }
 
 const STATES = { accepted: undefined, checking: 'being checked', refused: 'refused' };
 
 /** The releases of one database on all members. It shows nothing if the page may not read them. */
-export function ReleasesView(props: ReleasesViewProps): VNode | null {
-  const { releases = [], canaryGroups = [] } = useReleases(props) ?? {};
+export function ReleasesView({ api, database }: ReleasesViewProps): VNode | null {
+  const { answer, ageMs } = usePolling<Releases>(api, 'releases', { database });
+  const { releases = [], canaryGroups = [] } = answer ?? {};
   if (releases.length === 0) return null;
   const hasCanary = canaryGroups.length > 0;
   return (
-    <section class="card" aria-label="Releases">
-      <h2>Releases</h2>
-      <Table
-        of="figures"
-        titles={['Release', 'Members', 'State', 'Migrations', ...(hasCanary ? ['Calls', 'Failures'] : [])]}
-        rows={releases.map((release) => [...cellsOf(release), ...(hasCanary ? countsOf(release) : [])])}
-      />
-      {hasCanary ? (
-        <p class="note">
-          The canary is {canaryGroups.length === 1 ? 'group' : 'groups'} {canaryGroups.join(', ')}: a held release runs
-          no other tenants. Go on with <code>flotilla release promote</code> or{' '}
-          <code>flotilla release withdraw RELEASE</code>.
-        </p>
-      ) : null}
-    </section>
+    <Dated ageMs={ageMs}>
+      <section class="card" aria-label="Releases">
+        <h2>Releases</h2>
+        <Table
+          of="figures"
+          titles={['Release', 'Members', 'State', 'Migrations', ...(hasCanary ? ['Calls', 'Failures'] : [])]}
+          rows={releases.map((release) => [...cellsOf(release), ...(hasCanary ? countsOf(release) : [])])}
+        />
+        {hasCanary ? (
+          <p class="note">
+            The canary is {canaryGroups.length === 1 ? 'group' : 'groups'} {canaryGroups.join(', ')}: a held release
+            runs no other tenants. Go on with <code>flotilla release promote</code> or{' '}
+            <code>flotilla release withdraw RELEASE</code>.
+          </p>
+        ) : null}
+      </section>
+    </Dated>
   );
-}
-
-/** Keeps the last answer while the next one is read. */
-function useReleases({ api, database, period }: ReleasesViewProps): Releases | undefined {
-  const last = useMemo(() => ({ answer: undefined as Releases | undefined, isRefused: false }), [api, database]);
-  // Each refusal would be a line in the server's log.
-  const read = async (signal: AbortSignal): Promise<Releases | undefined> =>
-    last.isRefused ? undefined : api.get('releases', { database }, signal);
-  const { answer, error } = useReading(read, [api, database, period]);
-  last.isRefused ||= error instanceof ApiError && error.status < 429;
-  return (last.answer = answer ?? last.answer);
 }
 
 function cellsOf({ id = '–', name, members, state, standing, migrations }: Release): (VNode | string)[] {

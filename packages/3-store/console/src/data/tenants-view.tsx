@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Table } from '../view/table.js';
+import type { Act, Actions } from './actions.js';
 import { type ApiReader, keyQuery } from './api-reader.js';
 import { Field, Listing, type Page, type Search } from './listing.js';
 import { ReleasesView } from './releases-view.js';
@@ -15,9 +16,6 @@ interface Tenant {
   readonly changedAtMs: number;
 }
 
-/** Runs one of the operator's steps. @param work Resolves to what it has done */
-type Act = (doing: string, work: () => Promise<string>) => void;
-
 /** The browser must have begun to save a file before its address ends (ms). */
 const SAVE_MS = 60_000;
 
@@ -31,24 +29,13 @@ interface TenantsViewProps extends OfDatabase {
   readonly choose: (database: string) => void;
   /** No token may make a backup. */
   readonly hasToken: boolean;
-  /** The releases are read again when it changes. */
-  readonly period: number;
+  readonly actions: Actions;
 }
 
 /** The tenants of one database with their sizes, and what an operator can do with them. */
-export function TenantsView({ api, database, databases, choose, hasToken, period }: TenantsViewProps): VNode {
-  const [step, setStep] = useState<{ readonly text: string; readonly state: 'running' | 'done' | 'failed' }>();
-  const [steps, setSteps] = useState(0);
+export function TenantsView({ api, database, databases, choose, hasToken, actions }: TenantsViewProps): VNode {
+  const { act, step, count } = actions;
   const [opened, open] = useState<Tenant>();
-  const act: Act = (doing, work) => {
-    setStep({ text: `${doing}…`, state: 'running' });
-    void work()
-      .then(
-        (text) => setStep({ text, state: 'done' }),
-        (error: Error) => setStep({ text: printable(error.message), state: 'failed' }),
-      )
-      .then(() => setSteps((count) => count + 1));
-  };
   const read = async (
     { prefix }: Search,
     cursor: string | undefined,
@@ -77,14 +64,6 @@ export function TenantsView({ api, database, databases, choose, hasToken, period
   }
   return (
     <fieldset class="tenants" disabled={step?.state === 'running'}>
-      {step === undefined ? null : (
-        <p
-          class={step.state === 'failed' ? 'card failure' : 'card'}
-          role={step.state === 'failed' ? 'alert' : 'status'}
-        >
-          {step.text}
-        </p>
-      )}
       {databases.length === 1 ? null : (
         <div class="choices" role="group" aria-label="Database">
           {databases.map((name) => (
@@ -94,8 +73,8 @@ export function TenantsView({ api, database, databases, choose, hasToken, period
           ))}
         </div>
       )}
-      <ReleasesView {...{ api, database, period }} />
-      <Listing read={read} show={show} ifEmpty="No tenants." changes={steps}>
+      <ReleasesView {...{ api, database }} />
+      <Listing read={read} show={show} ifEmpty="No tenants." changes={count}>
         <Field label="Prefix" name="prefix" placeholder="any start" />
       </Listing>
       <p class="card note">

@@ -1,13 +1,9 @@
 // Effects and messages as the HTTP API sends them, and how they read on the page.
+import type { Failure } from '@flotilla/machine-format/internal';
 
 export interface InstanceName {
   readonly machine: string;
   readonly key?: string;
-}
-
-export interface Failure {
-  readonly name: string;
-  readonly message: string;
 }
 
 /** An effect, or with `to` a message. `args` is missing from a failure if they were too long to keep. */

@@ -1,8 +1,9 @@
+import { type Failure, failureText } from '@flotilla/machine-format/internal';
 import type { VNode } from 'preact';
 import { Table } from '../view/table.js';
 import { countText, dueText } from './shown-text.js';
 import { StoredText } from './stored-text.js';
-import { callText, type Failure, itemText, type OutboxItem } from './work-item.js';
+import { callText, itemText, type OutboxItem } from './work-item.js';
 
 /** `args` is missing from a failure if they were too long to keep. */
 interface Timer {
@@ -53,6 +54,6 @@ function rowOfItem(item: OutboxItem): (VNode | string)[] {
 }
 
 function rowOf(call: string, atMs: number, error: Failure | undefined): (VNode | string)[] {
-  const why = error ? <StoredText text={`${error.name}: ${error.message}`} /> : '';
+  const why = error ? <StoredText text={failureText(error)} /> : '';
   return [<StoredText text={call} />, new Date(atMs).toLocaleString(), why];
 }

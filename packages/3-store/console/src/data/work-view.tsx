@@ -1,3 +1,4 @@
+import { failureText } from '@flotilla/machine-format/internal';
 import type { ComponentChildren, VNode } from 'preact';
 import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
@@ -70,6 +71,6 @@ function cellsOf(item: WorkItem): ComponentChildren[] {
       {state === 'waiting' && retryAtMs ? <p class="note">due {dueText(retryAtMs, nowMs)}</p> : null}
     </div>,
     `${durationText(Math.max(0, nowMs - createdAtMs))} ago`,
-    error && <StoredText text={`${error.name}: ${error.message}`} />,
+    error && <StoredText text={failureText(error)} />,
   ];
 }

@@ -39,9 +39,12 @@ export type ConsoleStatus = Pick<
     readonly state: 'healthy' | 'degraded' | 'unavailable';
     readonly problems: readonly {
       readonly kind: string;
+      readonly severity: string;
       readonly message: string;
+      readonly advice: string;
       readonly groups: readonly number[];
     }[];
+    readonly healing: readonly string[];
   };
 };
 
@@ -86,7 +89,12 @@ export interface Sample {
 export async function readConsoleData(signal: AbortSignal): Promise<ConsoleData> {
   const [status, metrics] = await Promise.all([fetch('/status', { signal }), fetch('/metrics?groups=sum', { signal })]);
   const samples = samplesOf(await metrics.text());
-  if (!status.ok) return { status: undefined, waitsFor: (await status.text()).trim(), metrics: samples };
+  if (!status.ok) {
+    const waitsFor = (await status.text()).trim();
+    // A proxy answers with an error of its own for a server that is down.
+    if (!waitsFor.startsWith('not ready')) throw new Error(`/status has answered with ${status.status}`);
+    return { status: undefined, waitsFor, metrics: samples };
+  }
   // The server escapes marks that would reverse the text around a name. They stay escaped on the page.
   const text = (await status.text()).replaceAll(/\\(?:\\|(u[\da-f]{4}))/g, (escape, code) =>
     code === undefined ? escape : `\\${escape}`,

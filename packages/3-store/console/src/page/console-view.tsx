@@ -1,56 +1,49 @@
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
+import { TokenForm, useAccess } from '../data/access.js';
+import { ActionOutcome, useActions } from '../data/actions.js';
 import { BackupsView } from '../data/backups-view.js';
 import { DataView } from '../data/data-view.js';
 import { DiskView } from '../data/disk-view.js';
 import { ApplicationCard } from '../data/machine-totals.js';
 import { MemoryView } from '../data/memory-view.js';
 import { sizeText } from '../data/shown-text.js';
+import { Dated, useOldAge } from '../view/dated.js';
 import { type Choice, Ring } from '../view/ring.js';
 import { Table } from '../view/table.js';
 import { TimeLine } from '../view/time-line.js';
-import {
-  type ConsoleData,
-  type ConsoleStatus,
-  groupsOf,
-  peersOf,
-  readConsoleData,
-  type Sample,
-} from './console-data.js';
+import { type ConsoleStatus, groupsOf, peersOf, type Sample } from './console-data.js';
 import { FinishedMoves } from './finished-moves.js';
 import { GroupRanking } from './group-ranking.js';
 import { latencies } from './latency.js';
+import { type Standing, standingOf } from './standing.js';
 import { namesOf, StatusRecorder } from './status-recorder.js';
 import { Tabs, useTab } from './tabs.js';
+import { LATENCY_ANSWERS, OVERDUE_MS, useServer } from './use-server.js';
 
-/** How often the server is asked (ms). */
-const EVERY_MS = 1_000;
-/** How often the instances of machines are counted, which asks all members (ms). */
-const COUNT_EVERY_MS = 5_000;
-/** Latencies cover this many answers of the server. */
-const LATENCY_ANSWERS = 30;
 const PX_PER_MS = 0.01;
-
-interface Shown {
-  readonly data: ConsoleData | undefined;
-  readonly failure: string | undefined;
-  readonly timeMs: number;
-}
 
 const recorder = new StatusRecorder();
 const finished = new FinishedMoves();
 const ranking = new GroupRanking();
 
+function remember(status: ConsoleStatus, timeMs: number): void {
+  recorder.take(status, timeMs);
+  ranking.take(status);
+  finished.take(status, new Date());
+}
+
 /** A view of the cluster as one server sees it, now and in the last minutes, and of its data. */
 export function ConsoleView(): VNode {
-  const { data, failure, timeMs, earlier } = useServer();
+  const { data, failure, heardAtMs, timeMs, history } = useServer(remember);
+  const ageMs = useOldAge({ heardAtMs, hasFailed: failure !== undefined }, OVERDUE_MS);
+  const silence = failure ?? (ageMs === undefined ? undefined : 'Its answer is overdue.');
   const [group, showGroup] = useState(1);
   const [choice, choose] = useState<Choice>(undefined);
   const tab = useTab();
-  // It stays in the page's memory, and is gone after a reload.
-  const [token, setToken] = useState('');
+  const access = useAccess();
+  const actions = useActions();
   const [chosen, setChosen] = useState('');
-  const period = Math.floor(timeMs / COUNT_EVERY_MS);
   const status = data?.status;
   const tenants = status?.machines?.tenants;
   const databases = Object.keys(status?.machines?.databases ?? {});
@@ -71,114 +64,72 @@ export function ConsoleView(): VNode {
         <Tabs shown={tab} hasTenants={databases.length > 0} />
       </header>
       <main class="console">
-        <section class="card" role="status" data-testid="standing">
-          <Availability status={status} waitsFor={data?.waitsFor ?? ''} failure={failure} />
-        </section>
-        {tab === 'cluster' ? null : (
-          <>
-            <DataView {...{ tab, token, setToken, chosen, period, databases }} choose={chooseMachine} />
-            {tab === 'tenants' ? disk : status?.memory && <MemoryView memory={status.memory} />}
-          </>
-        )}
-        {status === undefined || tab !== 'cluster' ? null : (
-          <>
-            <div class="stage">
-              <div class="card picture">
-                <Ring
-                  {...{ record: recorder.record, timeMs, group, choice, choose }}
-                  waitMaxMs={undefined}
-                  downWord="not connected"
-                />
+        <StandingCard {...standingOf(data, silence)} />
+        {access.refusal !== undefined && (access.hasToken || tab !== 'cluster') ? <TokenForm access={access} /> : null}
+        <Dated ageMs={ageMs}>
+          {tab === 'cluster' ? null : (
+            <>
+              <DataView {...{ tab, access, actions, chosen, databases }} choose={chooseMachine} />
+              {tab === 'tenants' ? disk : status?.memory && <MemoryView memory={status.memory} />}
+            </>
+          )}
+          {status === undefined || tab !== 'cluster' ? null : (
+            <>
+              <div class="stage">
+                <div class="card picture">
+                  <Ring
+                    {...{ record: recorder.record, timeMs, group, choice, choose }}
+                    waitMaxMs={undefined}
+                    downWord="not connected"
+                  />
+                </div>
+                <Groups status={status} shown={group} show={showGroup} />
               </div>
-              <Groups status={status} shown={group} show={showGroup} />
-            </div>
-            <div class="pair">
-              <Servers status={status} metrics={data?.metrics ?? []} />
-              <Requests before={earlier} now={data?.metrics ?? []} />
-            </div>
-            {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
-            {disk}
-            {status.backups && <BackupsView backups={status.backups} />}
-            <Moves status={status} />
-            <div class="card">
-              <h2>Group {group} in the last minutes</h2>
-              <TimeLine {...{ record: recorder.record, timeMs, group, choose }} pxPerMs={PX_PER_MS} />
-            </div>
-          </>
-        )}
+              <div class="pair">
+                <Servers status={status} metrics={data?.metrics ?? []} />
+                <Requests before={history[0] ?? []} now={data?.metrics ?? []} />
+              </div>
+              {status.machines === undefined ? null : <ApplicationCard api={access.api} choose={chooseMachine} />}
+              {disk}
+              {status.backups && <BackupsView backups={status.backups} />}
+              <Moves status={status} />
+              <div class="card">
+                <h2>Group {group} in the last minutes</h2>
+                <TimeLine {...{ record: recorder.record, timeMs, group, choose }} pxPerMs={PX_PER_MS} />
+              </div>
+            </>
+          )}
+        </Dated>
+        <ActionOutcome actions={actions} />
       </main>
     </>
   );
 }
 
-/** The latest answer of the server, and the metrics of a while ago. */
-function useServer(): Shown & { readonly earlier: readonly Sample[] } {
-  const [shown, setShown] = useState<Shown>({ data: undefined, failure: undefined, timeMs: 0 });
-  const [history, setHistory] = useState<readonly (readonly Sample[])[]>([]);
-  useEffect(() => {
-    const gone = new AbortController();
-    let timer = 0;
-    const ask = async (): Promise<void> => {
-      const timeMs = performance.now();
-      try {
-        const data = await readConsoleData(AbortSignal.any([gone.signal, AbortSignal.timeout(10 * EVERY_MS)]));
-        if (data.status !== undefined) {
-          recorder.take(data.status, timeMs);
-          ranking.take(data.status);
-          finished.take(data.status, new Date());
-        }
-        setShown({ data, failure: undefined, timeMs });
-        setHistory((before) => [...before, data.metrics].slice(-LATENCY_ANSWERS));
-      } catch (error) {
-        // The last known state stays visible.
-        if (!gone.signal.aborted) setShown((before) => ({ ...before, failure: String(error) }));
-      }
-      if (!gone.signal.aborted) timer = window.setTimeout(() => void ask(), EVERY_MS);
-    };
-    void ask();
-    return () => {
-      gone.abort();
-      clearTimeout(timer);
-    };
-  }, []);
-  return { ...shown, earlier: history[0] ?? [] };
-}
+const TONES: Readonly<Record<Standing['kind'], string>> = {
+  asking: 'none',
+  starting: 'none',
+  healthy: 'all',
+  silent: 'lost',
+  degraded: 'lost',
+  unavailable: 'lost',
+};
 
-function Availability(props: {
-  readonly status: ConsoleStatus | undefined;
-  readonly waitsFor: string;
-  readonly failure: string | undefined;
-}): VNode {
-  const { status, waitsFor, failure } = props;
-  if (failure !== undefined) return <Says kind="lost" says="This server does not answer." more={[failure]} />;
-  if (status === undefined) return <Says kind="none" says="This server is starting." more={[waitsFor]} />;
-  const { state, problems } = status.health;
-  const more = problems.map(({ message }) => message);
-  if (state === 'unavailable') return <Says kind="lost" says="Some requests fail." more={more} />;
-  if (state === 'degraded') return <Says kind="lost" says="The cluster serves, but is degraded." more={more} />;
-  const release = `Version ${status.version}, replication factor ${status.replicationFactor}.`;
-  const warnings = more.map((message) => `Warning: ${message}`);
-  return <Says kind="all" says="All groups have a leader." more={[release, ...warnings]} />;
-}
-
-function Says({
-  kind,
-  says,
-  more,
-}: {
-  readonly kind: string;
-  readonly says: string;
-  readonly more: readonly string[];
-}): VNode {
+function StandingCard({ kind, says, more }: Standing): VNode {
   return (
-    <div class={`availability ${kind}`}>
+    <section class={`card availability ${TONES[kind]}`} role="status" data-testid="standing" data-kind={kind}>
       <p class="says">{says}</p>
-      {more.map((text) => (
-        <p class="more" key={text}>
-          {text}
-        </p>
+      {more.map(({ findings, advice }, at) => (
+        <div class="findings" key={at}>
+          {findings.map((text) => (
+            <p class="more" key={text}>
+              {text}
+            </p>
+          ))}
+          {advice === undefined ? null : <p class="advice">{advice}</p>}
+        </div>
       ))}
-    </div>
+    </section>
   );
 }
 
@@ -203,7 +154,7 @@ function Groups(props: {
         group {group.group}
       </button>
     ),
-    group.leader === 0 ? <em>none</em> : nameOf(group.leader),
+    group.leader === 0 ? <em>none known</em> : nameOf(group.leader),
     group.term ?? '–',
     group.commitIndex ?? '–',
     group.lag ?? '–',

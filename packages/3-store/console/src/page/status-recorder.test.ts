@@ -15,7 +15,7 @@ function statusOf(voters: readonly number[], removed = 0): ConsoleStatus {
     version: '',
     uptimeMs: 0,
     replicationFactor: 1,
-    health: { state: 'healthy', problems: [] },
+    health: { state: 'healthy', problems: [], healing: [] },
     groups: [],
     otherGroups: [{ group: 1, leader: voters[0] ?? 0, voters, learners: [], vshardCount: 1024 }],
     peers: [2, 3].map((id) => ({ ...link, id, name: `n${id}`, state: id === removed ? 'decommissioned' : 'active' })),

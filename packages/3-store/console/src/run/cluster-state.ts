@@ -96,23 +96,28 @@ function without<K, V>(map: ReadonlyMap<K, V>, key: K): ReadonlyMap<K, V> {
   return rest;
 }
 
-/** The node that leads a group, in the highest term if two say so; undefined if none that runs does. */
+/** Whether a node takes part in its groups. A paused one does not, although its process exists. */
+export function isWorking(node: NodeState | undefined): boolean {
+  return node?.process === 'up';
+}
+
+/** The node that leads a group, in the highest term if two say so; undefined if none that works does. */
 export function leaderOf(state: ClusterState, group: number): string | undefined {
   let leader: string | undefined;
   let highest = -1;
-  for (const { name, process, replicas } of state.nodes.values()) {
-    const replica = replicas.get(group);
-    if (process === 'down' || replica?.role !== 'leader' || replica.term <= highest) continue;
-    leader = name;
+  for (const node of state.nodes.values()) {
+    const replica = node.replicas.get(group);
+    if (!isWorking(node) || replica?.role !== 'leader' || replica.term <= highest) continue;
+    leader = node.name;
     highest = replica.term;
   }
   return leader;
 }
 
-/** Nodes that say that they lead a group, in order of name. */
+/** Working nodes that say that they lead a group, in order of name. */
 export function leadersOf(state: ClusterState, group: number): readonly string[] {
   return [...state.nodes.values()]
-    .filter(({ process, replicas }) => process !== 'down' && replicas.get(group)?.role === 'leader')
+    .filter((node) => isWorking(node) && node.replicas.get(group)?.role === 'leader')
     .map(({ name }) => name);
 }
 

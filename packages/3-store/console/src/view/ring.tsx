@@ -4,6 +4,7 @@ import { messageWords } from '../run/describe-messages.js';
 import type { Focus, LoggedEntry, SentMessage } from '../run/run-event.js';
 import { type Flight, isHeartbeat, LOSS_SHOWN_MS, type RunRecord } from '../run/run-record.js';
 import type { LinkState } from '../run/run-plan.js';
+import { type Anchor, boxOfText, LabelRoom, LETTER_PX } from './label-room.js';
 import { shownNodes } from './shown-nodes.js';
 import { termClass } from './term-colour.js';
 
@@ -69,8 +70,25 @@ export function Ring(props: RingProps): VNode {
   const nodes = shownNodes(state, group);
   const places = placesOf(nodes.map(({ name }) => name));
   const pairs = nodes.flatMap((a, at) => nodes.slice(at + 1).map((b) => [a.name, b.name] as const));
+  const room = new LabelRoom();
+  const placeOf = (name: string): Point => places.get(name) as Point;
+  for (const node of nodes) {
+    const { x, y } = placeOf(node.name);
+    room.reserve({ left: x - NAME_PX / 3, top: y - 18, right: x + NAME_PX / 3, bottom: y + 18 });
+    room.reserve(boxOfText(roleLabel(state, node, props), x, y + roleOffset(y)));
+  }
+  const links = pairs.map(([a, b]) => {
+    const [from, to, linkState] = [placeOf(a), placeOf(b), state.links.get(linkKey(a, b)) ?? 'whole'];
+    const { x, y } = linkLabelPlace(from, to);
+    // Where links cross, a label would not show which one it is about.
+    const hasLabel = linkState !== 'whole' && nodes.length <= 3 && room.take(boxOfText(linkState, x, y));
+    return { a, b, from, to, state: linkState, hasLabel };
+  });
   const flights = record.flightsAt(timeMs, group);
   const labelled = nodes.length <= 3 ? flights : onePerLabel(flights);
+  const dots = flights.flatMap(
+    (flight) => dotOf(flight, timeMs, places, labelled.includes(flight) ? room : undefined) ?? [],
+  );
   return (
     <svg
       class="ring"
@@ -78,24 +96,19 @@ export function Ring(props: RingProps): VNode {
       role="group"
       aria-label="Servers and the messages between them"
     >
-      {pairs.map(([a, b]) => (
+      {links.map((link) => (
         <Link
-          key={linkKey(a, b)}
-          a={a}
-          b={b}
-          from={places.get(a) as Point}
-          to={places.get(b) as Point}
-          state={state.links.get(linkKey(a, b)) ?? 'whole'}
-          hasLabel={nodes.length <= 3}
-          isChosen={choice?.kind === 'link' && linkKey(choice.a, choice.b) === linkKey(a, b)}
+          key={linkKey(link.a, link.b)}
+          {...link}
+          isChosen={choice?.kind === 'link' && linkKey(choice.a, choice.b) === linkKey(link.a, link.b)}
           choose={choose}
         />
       ))}
       {nodes.map((node) => (
         <RingNode key={node.name} {...props} state={state} node={node} at={places.get(node.name) as Point} />
       ))}
-      {flights.map((flight) => (
-        <Dot key={flight.message.id} {...{ flight, timeMs, places, choose }} hasLabel={labelled.includes(flight)} />
+      {dots.map((dot) => (
+        <Dot key={dot.message.id} {...dot} choose={choose} />
       ))}
     </svg>
   );
@@ -126,6 +139,10 @@ export function button(label: string, act: () => void): object {
 
 const LINK_WORDS: Readonly<Record<LinkState, string>> = { whole: 'works', cut: 'is cut', slow: 'is slow' };
 
+function linkLabelPlace(from: Point, to: Point): Point {
+  return { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 + 4 };
+}
+
 function Link(props: {
   readonly a: string;
   readonly b: string;
@@ -133,7 +150,6 @@ function Link(props: {
   readonly to: Point;
   readonly state: LinkState;
   readonly isChosen: boolean;
-  /** Where links cross, their labels would overlap. */
   readonly hasLabel: boolean;
   readonly choose: (choice: Choice) => void;
 }): VNode {
@@ -147,11 +163,7 @@ function Link(props: {
     >
       <line {...line} class="grip" />
       <line {...line} class="wire" />
-      {state === 'whole' || !props.hasLabel ? null : (
-        <text x={(from.x + to.x) / 2} y={(from.y + to.y) / 2 + 4}>
-          {state}
-        </text>
-      )}
+      {props.hasLabel ? <text {...linkLabelPlace(from, to)}>{state}</text> : null}
     </g>
   );
 }
@@ -174,6 +186,18 @@ function ledGroups(state: ClusterState, name: string): string | undefined {
   return led.length === 1 ? `leads group ${led.join()}` : `leads ${led.length || 'no'} groups`;
 }
 
+function roleLabel(state: ClusterState, node: NodeState, { group, downWord }: RingProps): string {
+  const word = roleWord(state, node, group);
+  if (node.process === 'down') return downWord ?? word;
+  // An election or a pause matters more than what else the server leads.
+  return ['leader', 'follower', 'no copy'].includes(word) ? (ledGroups(state, node.name) ?? word) : word;
+}
+
+/** From the middle of a node to the baseline of its role, which lies outside the ring. */
+function roleOffset(y: number): number {
+  return y < 0.45 * HEIGHT ? -MARK_RADIUS - 5 : MARK_RADIUS + 14;
+}
+
 function RingNode(
   props: RingProps & { readonly state: ClusterState; readonly node: NodeState; readonly at: Point },
 ): VNode {
@@ -191,8 +215,6 @@ function RingNode(
   const isChosen = choice?.kind === 'node' && choice.node === name;
   const term = replica === undefined || replica.term === 0 ? '' : `term ${replica.term}`;
   const said = node.process === 'down' ? (downWord ?? word) : word;
-  // An election or a pause matters more than what else the server leads.
-  const isAtWork = ['leader', 'follower', 'no copy'].includes(word);
   const around = 2 * Math.PI * WAIT_RADIUS;
   return (
     <g
@@ -218,8 +240,8 @@ function RingNode(
       <text y="14" class="term">
         {term}
       </text>
-      <text y={at.y < 0.45 * HEIGHT ? -MARK_RADIUS - 5 : MARK_RADIUS + 14} class="role">
-        {isAtWork ? (ledGroups(state, name) ?? word) : said}
+      <text y={roleOffset(at.y)} class="role">
+        {roleLabel(state, node, props)}
       </text>
     </g>
   );
@@ -231,13 +253,10 @@ function isLevel({ x }: Point): boolean {
 }
 
 /** A label grows away from its link. */
-function anchorClass(side: Point): string {
+function anchorOf(side: Point): Anchor {
   if (isLevel(side)) return 'middle';
   return side.x > 0 ? 'start' : 'end';
 }
-
-/** Width of a letter of a label (px). */
-const LETTER_PX = 6.8;
 
 /** Positions the label of a dot at `x` inside the picture and clear of servers. Replies get a separate row. */
 function labelPlace(side: Point, x: number, label: string, isReply: boolean): Point {
@@ -254,18 +273,24 @@ export function progressOf({ sentMs, endMs, isLost }: Flight, timeMs: number): n
   return Math.min(1, (timeMs - sentMs) / Math.max(lastsMs, 1));
 }
 
-function Dot(props: {
-  readonly flight: Flight;
-  readonly hasLabel: boolean;
-  readonly timeMs: number;
-  readonly places: ReadonlyMap<string, Point>;
-  readonly choose: (choice: Choice) => void;
-}): VNode | null {
-  const { flight, timeMs, places, choose } = props;
+/** A message in the picture. The place of its label is relative to the dot. */
+interface PlacedDot extends Point {
+  readonly message: SentMessage;
+  readonly fades: boolean;
+  readonly label?: Point & { readonly text: string; readonly anchor: Anchor };
+}
+
+/** Undefined if one of its ends is not shown. @param room Undefined: it gets no label */
+function dotOf(
+  flight: Flight,
+  timeMs: number,
+  places: ReadonlyMap<string, Point>,
+  room: LabelRoom | undefined,
+): PlacedDot | undefined {
   const { message, isLost } = flight;
   const from = places.get(message.from);
   const to = places.get(message.to);
-  if (from === undefined || to === undefined) return null;
+  if (from === undefined || to === undefined) return undefined;
   const way = Math.min(isLost ? LOST_WAY : 1, progressOf(flight, timeMs));
   // Each direction has a side of the link to itself.
   const length = Math.hypot(to.x - from.x, to.y - from.y);
@@ -274,8 +299,21 @@ function Dot(props: {
   const along = edge + way * (1 - 2 * edge);
   const x = from.x + (to.x - from.x) * along + 7 * side.x;
   const y = from.y + (to.y - from.y) * along + 7 * side.y;
-  const { label } = messageWords(message);
-  const fades = isLost && way === LOST_WAY;
+  const dot = { message, x, y, fades: isLost && way === LOST_WAY };
+  const { label: text } = messageWords(message);
+  if (text === '' || dot.fades) return dot;
+  const label = { ...labelPlace(side, x, text, message.kind.endsWith('reply')), text, anchor: anchorOf(side) };
+  return room?.take(boxOfText(text, x + label.x, y + label.y, label.anchor)) === true ? { ...dot, label } : dot;
+}
+
+function Dot({
+  message,
+  x,
+  y,
+  fades,
+  label,
+  choose,
+}: PlacedDot & { readonly choose: (choice: Choice) => void }): VNode {
   return (
     <g
       class={`dot ${termClass(message.term)} ${isHeartbeat(message) ? 'heartbeat' : ''} ${fades ? 'lost' : ''}`}
@@ -284,9 +322,9 @@ function Dot(props: {
     >
       <circle r="14" class="grip" />
       {fades ? <path d="M-5-5L5 5M5-5L-5 5" /> : <circle r={isHeartbeat(message) ? 3.5 : 7} />}
-      {label === '' || fades || !props.hasLabel ? null : (
-        <text {...labelPlace(side, x, label, message.kind.endsWith('reply'))} class={anchorClass(side)}>
-          {label}
+      {label === undefined ? null : (
+        <text x={label.x} y={label.y} class={label.anchor}>
+          {label.text}
         </text>
       )}
     </g>

@@ -31,6 +31,7 @@ const locks = route({
         name: TEXT,
         nameBase64: TEXT,
         contenderCount: integer(1),
+        holderCount: described(integer(0), 'How many of all contenders hold the lock. The others wait.'),
         contenders: described(
           v.array(
             v.object({ token: integer(0), value: TEXT, valueBase64: TEXT, shared: v.boolean(), holds: v.boolean() }),
@@ -52,7 +53,8 @@ const locks = route({
         const contenders = all
           .slice(0, CONTENDERS_SHOWN_MAX)
           .map(({ token, bytes, shared, holds }) => ({ token, ...textField('value', bytes), shared, holds }));
-        return { ...textField('name', name), contenderCount: all.length, contenders };
+        const holderCount = all.filter(({ holds }) => holds).length;
+        return { ...textField('name', name), contenderCount: all.length, holderCount, contenders };
       }),
     );
     // A lock may have been released between the two reads.

@@ -25,6 +25,11 @@ test('cells are text: integers keep their digits, blobs are literals, and long v
   ]);
 });
 
+test('an empty blob, an empty text and NULL are told apart', () => {
+  const { rows } = pageOf("CREATE TABLE t (a, b, c); INSERT INTO t VALUES (x'', '', NULL)");
+  expect(rows).toEqual([["X''", '', null]]);
+});
+
 test('pages follow each other, also in a table without row ids', () => {
   const sql = 'CREATE TABLE t (k PRIMARY KEY) WITHOUT ROWID; INSERT INTO t VALUES (1), (2), (3)';
   expect(pageOf(sql)).toMatchObject({ rows: [['1'], ['2']], hasMore: true });

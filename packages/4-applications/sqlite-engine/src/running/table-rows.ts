@@ -34,6 +34,7 @@ export function readRows(db: Database, { table: wanted, offset, limit }: RowsQue
 function textOf(column: string, length: number): string {
   const cut = (text: string, count: number): string => `${text} || iif(length(${column}) > ${count}, '…', '')`;
   const bytes = Math.ceil(length / 2);
-  const blob = cut(`quote(substr(${column}, 1, ${bytes}))`, bytes);
+  // `substr` of an empty blob is NULL.
+  const blob = cut(`quote(coalesce(substr(${column}, 1, ${bytes}), x''))`, bytes);
   return `iif(typeof(${column}) = 'blob', ${blob}, ${cut(`substr(${column}, 1, ${length})`, length)})`;
 }

@@ -159,6 +159,17 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
       await act(page, 'n2', 'Crash it');
       await showsState(page, 'Nothing can be written');
       await showsState(page, 'Start n1 or n2');
+      await page.locator('.dated.old').getByRole('button', { name: 'Delete greeting', disabled: true }).waitFor();
+      // A write that waits for the majority is not sent again.
+      const sent = await page.evaluate(async () => {
+        const form = document.querySelector<HTMLFormElement>('.client form');
+        const before = flotilla.live.record.calls.length;
+        form?.requestSubmit();
+        while (document.querySelector('.calls .open') === null) await new Promise(requestAnimationFrame);
+        form?.requestSubmit();
+        return flotilla.live.record.calls.length - before;
+      });
+      expect(sent).toBe(1);
       await act(page, 'n1', 'Start it');
       await act(page, 'n2', 'Start it');
       await showsState(page, EVERYTHING);
@@ -181,12 +192,40 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
       await put(page, 'after-wipe', 'three again');
     });
 
+    await step('a long paste is refused and kept, and a double click writes or deletes once', async () => {
+      const panel = page.getByRole('region', { name: 'Your reads and writes' });
+      const callCount = () => page.evaluate(() => flotilla.live.record.calls.at(-1)?.call.id ?? 0);
+      await put(page, 'twice', 'before');
+      const before = await callCount();
+      await panel.getByLabel('Value').clear();
+      await page.keyboard.insertText('x'.repeat(61));
+      await panel.getByRole('button', { name: 'Write' }).click();
+      await panel.getByRole('alert').waitFor();
+      expect(await panel.getByLabel('Value').inputValue()).toHaveLength(61);
+      await panel.getByLabel('Value').fill('once');
+      await panel.getByRole('button', { name: 'Write' }).dblclick();
+      await stored(page, 'twice = once');
+      await page.getByRole('button', { name: 'Delete twice' }).dblclick();
+      await page.getByTestId('stored').getByText('twice').waitFor({ state: 'detached' });
+      expect(await callCount()).toBe(before + 2);
+      await page.getByRole('button', { name: 'Start over' }).dblclick();
+      await page.getByRole('button', { name: 'No', exact: true }).click();
+    });
+
     await step('all keys survive a reload of the page', async () => {
       await page.reload();
       await showsState(page, EVERYTHING);
       for (const pair of ['greeting = hello', 'after-crash = written by two', 'after-wipe = three again']) {
         await stored(page, pair);
       }
+    });
+
+    await step('a list of over 50 keys leads to the others', async () => {
+      await page.evaluate(() => {
+        for (let at = 10; at < 60; at++) flotilla.live.do({ kind: 'put', key: `z${at}`, value: 'many' });
+      });
+      await page.getByRole('button', { name: 'Show more' }).click();
+      await stored(page, 'z59 = many');
     });
   });
 

@@ -98,6 +98,24 @@ async function expectGridMatchesTrace(page: Page): Promise<void> {
   expect(drawn.sort()).toEqual(traced.sort());
 }
 
+/** The labels of messages that cover another text of the ring. */
+function overlappingLabels(page: Page): Promise<string[]> {
+  return page.evaluate(() => {
+    const texts = [...document.querySelectorAll('.ring text')];
+    const overlap = (one: Element, other: Element): boolean => {
+      const [a, b] = [one.getBoundingClientRect(), other.getBoundingClientRect()];
+      return a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    };
+    return texts
+      .filter((text) => text.matches('.dot text'))
+      .flatMap((label) =>
+        texts
+          .filter((other) => other !== label && overlap(label, other))
+          .map((other) => `${label.textContent} on ${other.textContent}`),
+      );
+  });
+}
+
 function slugOf(text: string): string {
   return text.toLowerCase().replaceAll(/\W+/g, '-');
 }
@@ -157,6 +175,7 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
         await page.getByRole('button', { name: /^Group \d+$/ }).click();
       }
       await expectServersMatchTrace(page);
+      expect(await overlappingLabels(page), `step ${at + 1}`).toEqual([]);
       if (hasGrid) await page.getByRole('button', { name: 'All groups' }).click();
       await waitForLayout(page);
       expect(
@@ -227,6 +246,9 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     await waitForLayout(shared);
     expect((await readServers(shared)).shown).toEqual(shown);
     await shared.context().close();
+
+    for (const node of ['n1', 'n2', 'n3'].filter((name) => name !== old)) await act(page, node, 'Pause it');
+    await page.getByText('Nothing can be written').first().waitFor();
     await page.context().close();
   });
 

@@ -1,5 +1,7 @@
+import { submission } from '@flotilla/client';
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
+import { submitOnFirstClick } from '../../src/view/first-click.js';
 import { keepIdentity } from './identity.js';
 import type { Member } from './member.js';
 
@@ -85,9 +87,18 @@ function Keys({ member }: { readonly member: Member }): VNode {
     setAnswer('…');
     work.then(setAnswer, (error: unknown) => setAnswer(error instanceof Error ? error.message : String(error)));
   };
+  const save = useMemo(
+    () =>
+      submission(async (pair: { key: string; value: string }, options) =>
+        (await member.cluster()).put(pair.key, pair.value, options),
+      ),
+    [member],
+  );
   const put = async (): Promise<string> => {
-    const { group, revision } = await (await member.cluster()).put(key, value);
-    return `written: revision ${revision} of group ${group}`;
+    await save.submit({ key, value });
+    const { result, error, mayBeApplied } = save;
+    if (result !== undefined) return `written: revision ${result.revision} of group ${result.group}`;
+    return `${error?.message}${mayBeApplied ? '. Put it again: it is applied only once.' : ''}`;
   };
   const get = async (): Promise<string> => {
     const pair = await (await member.copy()).get(key, { consistency: 'stale' });
@@ -99,12 +110,14 @@ function Keys({ member }: { readonly member: Member }): VNode {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          say(put());
+          if (!save.pending) say(put());
         }}
       >
         <input aria-label="Key" value={key} onInput={(event) => setKey(event.currentTarget.value)} />
         <input aria-label="Value" value={value} onInput={(event) => setValue(event.currentTarget.value)} />
-        <button type="submit">Put into the cluster</button>
+        <button type="submit" onClick={submitOnFirstClick}>
+          Put into the cluster
+        </button>
         <button type="button" onClick={() => say(get())}>
           Get from the copy
         </button>

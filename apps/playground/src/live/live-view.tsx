@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Board } from '../view/board.js';
 import type { Abilities } from '../view/choice-panel.js';
+import { onFirstClick } from '../view/first-click.js';
 import { LiveCluster } from './live-cluster.js';
 import { takePlace } from './place.js';
 import { type Availability, availabilityOf } from '../run/availability.js';
@@ -84,7 +85,7 @@ function AvailabilityPanel({
         ))}
       </div>
       <div class="steps">
-        <button type="button" class={kind === 'lost' ? 'primary' : ''} onClick={startOver}>
+        <button type="button" class={kind === 'lost' ? 'primary' : ''} onClick={onFirstClick(startOver)}>
           {isSure ? 'Really delete everything?' : 'Start over'}
         </button>
         {isSure ? (

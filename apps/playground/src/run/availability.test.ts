@@ -37,6 +37,13 @@ describe('whether writes are possible', () => {
     expect(availability(cluster(['up', 'up', 'up'], ['candidate']))).toBe('none');
   });
 
+  test('a paused server does not work, whatever role it had', () => {
+    expect(availability(cluster(['paused', 'paused', 'paused'], ['leader']))).toBe('none');
+    expect(availability(cluster(['paused', 'up', 'up'], ['leader']))).toBe('none');
+    expect(availability(cluster(['up', 'paused', 'down'], ['leader']))).toBe('none');
+    expect(availability(cluster(['up', 'paused', 'up'], ['leader']))).toBe('all');
+  });
+
   test('servers without a replica do not count', () => {
     const spare: readonly RunEvent[] = ['n4', 'n5'].map((node, at) => ({
       atMs: 0,

@@ -1,4 +1,5 @@
-import { type ClusterState, leaderOf } from '@flotilla/console/run/cluster-state';
+import { type ClusterState, isWorking, leaderOf } from '@flotilla/console/run/cluster-state';
+import type { ProcessState } from '@flotilla/console/run/run-event';
 
 /** Describes whether a cluster can serve requests now. */
 export interface Availability {
@@ -39,24 +40,28 @@ export function availabilityOf(state: ClusterState, lost: readonly string[]): Av
       more: `${lost.join(' and ')} no longer know what was written, and the rest cannot know what it missed.`,
     };
   }
-  const isUp = (name: string): boolean => state.nodes.get(name)?.process !== 'down';
-  const down = [...state.nodes.keys()].filter((name) => !isUp(name));
-  const waiting = groups.filter((group) => leaderOf(state, group) === undefined);
+  const isUp = (name: string): boolean => isWorking(state.nodes.get(name));
+  const [down, paused] = [namesOf(state, 'down'), namesOf(state, 'paused')];
+  const away = [...stateOf(down, 'down'), ...stateOf(paused, 'paused')];
+  const waiting = groups.filter((group) => leaderOf(state, group) === undefined || !hasMajority(state, group, isUp));
   if (groups.length > 0 && waiting.length === 0) {
     return {
       kind: 'all',
       says: 'Everything can be read and written.',
-      more: down.length === 0 ? allUp(state, groups) : `${list(down)} down, and not missed.`,
+      more: away.length === 0 ? allUp(state, groups) : `${away.join(', ')}, and not missed.`,
     };
   }
   const isAll = waiting.length === groups.length;
   const subject = isAll ? 'Nothing' : `Nothing of group ${waiting.join(', ')}`;
   const kind = isAll ? 'none' : 'some';
-  if (down.length > 0 && (groups.length === 0 || waiting.some((group) => !hasMajority(state, group, isUp)))) {
+  if (away.length > 0 && (groups.length === 0 || waiting.some((group) => !hasMajority(state, group, isUp)))) {
+    const how = paused.length === 0 ? 'down' : down.length === 0 ? 'paused' : 'down or paused';
+    const start = down.length === 0 ? [] : [`Start ${down.join(' or ')}`];
+    const resume = paused.length === 0 ? [] : [`${down.length === 0 ? 'Resume' : 'resume'} ${paused.join(' or ')}`];
     return {
       kind,
-      says: `${subject} can be written: the majority of the servers is down.`,
-      more: `Start ${down.join(' or ')}, and it goes on. Nothing is lost.`,
+      says: `${subject} can be written: the majority of the servers is ${how}.`,
+      more: `${[...start, ...resume].join(', or ')}, and it goes on. Nothing is lost.`,
     };
   }
   if (groups.length === 0) return { kind, says: 'The servers are starting …', more: 'They look for each other.' };
@@ -72,8 +77,7 @@ function allUp(state: ClusterState, groups: readonly number[]): string {
     groups.every((group) => hasMajority(state, group, (name) => name !== spare));
   const needed = [...state.nodes.keys()].filter((name) => !isSpare(name));
   if (needed.length > 0) return `All servers are up, but ${list(needed)} needed for a majority.`;
-  const isDisturbed =
-    [...state.links.values()].includes('cut') || [...state.nodes.values()].some(({ process }) => process === 'paused');
+  const isDisturbed = [...state.links.values()].includes('cut');
   const hasFiveVoters = [...state.members.values()].every(({ voters }) => voters.length >= 5);
   return isDisturbed
     ? 'Not all servers hear each other. A majority is enough.'
@@ -89,6 +93,15 @@ function hasMajority({ members }: ClusterState, group: number, isSo: (name: stri
 /** The computer of a member, which may have lost the disk with which it was that member. */
 function computerOf(member: string): string {
   return member.replace(/^old /, '');
+}
+
+function namesOf({ nodes }: ClusterState, process: ProcessState): string[] {
+  return [...nodes.values()].filter((node) => node.process === process).map(({ name }) => name);
+}
+
+/** Says that servers are in a state; empty if there are none. */
+function stateOf(names: readonly string[], process: ProcessState): string[] {
+  return names.length === 0 ? [] : [`${list(names)} ${process}`];
 }
 
 function list(names: readonly string[]): string {

@@ -4,6 +4,7 @@ import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
 import type { Action, LinkState } from '@flotilla/console/run/run-plan';
 import { type Choice, roleWord } from '@flotilla/console/view/ring';
 import type { VNode } from 'preact';
+import { onFirstClick } from './first-click.js';
 
 /** The actions that a kind of cluster supports. */
 export interface Abilities {
@@ -97,7 +98,7 @@ function Chosen({ state, group, choice, act, abilities }: ChoicePanelProps): VNo
         {abilities.links
           .filter((each) => each !== now)
           .map((each) => (
-            <button type="button" key={each} onClick={() => act({ kind: 'link', a, b, state: each })}>
+            <button type="button" key={each} onClick={onFirstClick(() => act({ kind: 'link', a, b, state: each }))}>
               {words[each]}
             </button>
           ))}
@@ -108,7 +109,12 @@ function Chosen({ state, group, choice, act, abilities }: ChoicePanelProps): VNo
   if (node === undefined) return <Hint state={state} group={group} />;
   const { name, process } = node;
   const action = (kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume', label: string): VNode => (
-    <button type="button" key={kind} class={kind === 'wipe' ? 'danger' : ''} onClick={() => act({ kind, node: name })}>
+    <button
+      type="button"
+      key={kind}
+      class={kind === 'wipe' ? 'danger' : ''}
+      onClick={onFirstClick(() => act({ kind, node: name }))}
+    >
       {label}
     </button>
   );

@@ -9,8 +9,11 @@ import {
 } from '@flotilla/linearizability';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { submitOnFirstClick } from './first-click.js';
 
 const SHOWN_MAX = 8;
+/** A longer key or value would not fit into the logs and the calls that show it. */
+const CHARACTERS_MAX = 60;
 const MODEL = keyValue();
 type Called = Operation<KeyValueInput<string>, KeyValueOutput<string>>;
 
@@ -34,12 +37,22 @@ export interface ClientPanelProps {
 export function ClientPanel({ calls, timeMs, act }: ClientPanelProps): VNode {
   const [key, setKey] = useState('x');
   const [value, setValue] = useState('1');
+  const [refusal, setRefusal] = useState<string>();
   const begun = calls.filter(({ calledMs }) => calledMs <= timeMs);
   const answered = begun.filter(({ returnedMs }) => returnedMs !== undefined && returnedMs <= timeMs).length;
   const verdict = useMemo(() => check(begun, timeMs), [begun.length, answered, calls]);
   const shown = begun.slice(-SHOWN_MAX);
   const fromMs = shown[0]?.calledMs ?? 0;
   const span = Math.max(60, timeMs - fromMs);
+  const isUnderWay = begun.some(
+    ({ call, returnedMs = Infinity }) =>
+      returnedMs > timeMs && call.operation === 'put' && call.key === key && call.value === value,
+  );
+  const repetition = isUnderWay ? 'This write is still under way, and was not sent again.' : undefined;
+  const send = (action: Action, found: string | undefined): void => {
+    setRefusal(found);
+    if (found === undefined) act(action);
+  };
   return (
     <section class="client" aria-label="Your reads and writes">
       <div class="heading">
@@ -53,22 +66,27 @@ export function ClientPanel({ calls, timeMs, act }: ClientPanelProps): VNode {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (key !== '' && value !== '') act({ kind: 'put', key, value });
+          send({ kind: 'put', key, value }, refusalOf('key', key) ?? refusalOf('value', value) ?? repetition);
         }}
       >
         <label>
-          Key <input value={key} maxLength={60} onInput={(event) => setKey(event.currentTarget.value)} />
+          Key <input value={key} onInput={(event) => setKey(event.currentTarget.value)} />
         </label>
         <label>
-          Value <input value={value} maxLength={60} onInput={(event) => setValue(event.currentTarget.value)} />
+          Value <input value={value} onInput={(event) => setValue(event.currentTarget.value)} />
         </label>
-        <button type="submit" class="primary">
+        <button type="submit" class="primary" onClick={submitOnFirstClick}>
           Write
         </button>
-        <button type="button" onClick={() => key !== '' && act({ kind: 'get', key })}>
+        <button type="button" onClick={() => send({ kind: 'get', key }, refusalOf('key', key))}>
           Read
         </button>
       </form>
+      {refusal === undefined ? null : (
+        <p class="refusal" role="alert">
+          {refusal}
+        </p>
+      )}
       {shown.length === 0 ? (
         <p class="note">Nothing yet. What you write and read here is sent by a real client, and appears in the logs.</p>
       ) : (
@@ -80,6 +98,13 @@ export function ClientPanel({ calls, timeMs, act }: ClientPanelProps): VNode {
       )}
     </section>
   );
+}
+
+/** Why a text is not sent; undefined if it is. */
+function refusalOf(field: 'key' | 'value', text: string): string | undefined {
+  if (text === '') return `Type a ${field} first.`;
+  if (text.length <= CHARACTERS_MAX) return undefined;
+  return `The ${field} has ${text.length} characters, and this page takes at most ${CHARACTERS_MAX}. Nothing was sent.`;
 }
 
 function CallRow(props: {

@@ -74,6 +74,16 @@ test('a member does not start with a tool that needs approval', async () => {
   await expect(run(process.execPath, 'effects.ts')).rejects.toThrow('remind has needsApproval');
 });
 
+test('a single member serves the page', async () => {
+  const base = (await freePorts(9))[0]! - 1;
+  await using member = new Subprocess(process.execPath, ['server.ts'], {
+    cwd,
+    env: { BASE_PORT: `${base}`, MODEL_URL: '' },
+  });
+  const served = () => fetch(`http://127.0.0.1:${base + 7}/`);
+  expect((await until('it serves', served, { retryErrors: true, explain: () => member.lastOutput })).ok).toBe(true);
+});
+
 const event = (delta: object, reason?: string): string =>
   `data: ${JSON.stringify({ choices: [{ delta, finish_reason: reason }] })}\n\n`;
 const CLOCK_CALL = { type: 'function', function: { name: 'clock', arguments: '{}' } };
@@ -268,6 +278,8 @@ describe('with the address of a model', () => {
 type Accounts = { migrations: string[]; commands: { write(db: Database, sql: string, values: string[]): void } };
 
 async function say(page: Page, text: string): Promise<void> {
+  // A form takes no question while its last one is on its way.
+  await expect.poll(() => page.getByLabel('Message').inputValue(), PATIENCE).toBe('');
   await page.getByLabel('Message').fill(text);
   await page.getByRole('button', { name: 'Send' }).click();
 }
@@ -364,6 +376,13 @@ test.skipIf(findChromium() === undefined)(
     await first.getByLabel('Email').waitFor();
     await second.evaluate("dispatchEvent(new Event('focus'))").catch(() => 'It may be loading already.');
     await second.getByLabel('Email').waitFor();
+
+    await second.getByLabel('Email').fill('ada@example.com');
+    await second.getByLabel('Password').fill('a long password');
+    await second.getByRole('button', { name: 'Sign in' }).click();
+    await second.locator('#chat:not(.old)', { hasText: 'Stopped.' }).waitFor();
+    for (const member of members) await member.end('SIGKILL');
+    await second.locator('#chat.old', { hasText: 'Stopped.' }).waitFor();
     expect(errors).toEqual([]);
   },
 );

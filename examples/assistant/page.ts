@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 // The page. Text from users, models and tools goes only into `textContent`, so it is never read as HTML.
 import { createAuthClient } from 'better-auth/client';
-import { connect, isFlotillaError, lazyStore, type Tenants } from 'flotilla/client';
+import { connect, lazyStore, submission, type Tenants } from 'flotilla/client';
 import type * as Chat from './chat.ts';
 import type { Login } from './server.ts';
 import { find, showView } from './view.ts';
@@ -77,31 +77,30 @@ function showChat({ user, email, servers, modelName }: Login): void {
     ));
 
   let lastQuestion: number | undefined;
-  lazyStore(async () => (await chats()).follow(user, { query: 'view' })).subscribe(({ value, connected, error }) => {
-    find('#connection').textContent = error?.message ?? (connected ? '' : 'Connecting…');
+  const view = lazyStore(async () => (await chats()).follow(user, { query: 'view' }));
+  view.subscribe(({ value, connected, error, heardAtMs }) => {
+    const lastHeard = heardAtMs === undefined ? '' : `Last heard at ${new Date(heardAtMs).toLocaleTimeString()}.`;
+    find('#connection').textContent = connected ? '' : `${error?.message ?? 'Connecting…'} ${lastHeard}`;
+    find('#chat').classList.toggle('old', !connected);
     if (value !== undefined) showView(value);
     lastQuestion = value?.messages.findLast(({ role }) => role === 'user')?.id;
   });
 
   const input = find<HTMLInputElement>('#question');
-  let idempotencyKey = crypto.randomUUID();
-  // If the user sends the same text again after a lost connection, the chat takes it only once.
-  input.oninput = () => (idempotencyKey = crypto.randomUUID());
+  const ask = submission(async (text: string, options) => {
+    await checkLogin(AbortSignal.timeout(LOGIN_CHECK_MS_MAX));
+    await (await chats()).of(user, options).ask(text);
+  });
+  ask.subscribe(({ error, mayBeApplied }) => {
+    find('#problem').textContent = mayBeApplied
+      ? 'No reply came. Send it again: it is asked only once.'
+      : (error?.message ?? '');
+  });
   find('#stop').onclick = () => showingErrors(async () => (await chats()).of(user).stop(lastQuestion));
-  find('#ask').onsubmit = (event) => {
+  find('#ask').onsubmit = async (event) => {
     event.preventDefault();
-    const [text, key] = [input.value, idempotencyKey];
-    void showingErrors(async () => {
-      try {
-        await checkLogin(AbortSignal.timeout(LOGIN_CHECK_MS_MAX));
-        await (await chats()).of(user, { idempotencyKey: key }).ask(text);
-      } catch (error) {
-        // The chat has refused the text, and would repeat that refusal for the same key.
-        if (!isFlotillaError(error)) idempotencyKey = crypto.randomUUID();
-        throw error;
-      }
-      if (key === idempotencyKey) input.value = '';
-    });
+    const text = input.value;
+    if ((await ask.submit(text)) && input.value === text) input.value = '';
   };
   input.focus();
 }

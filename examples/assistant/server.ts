@@ -41,6 +41,7 @@ const member = await replicate({
   folder: `data/${number ?? 'single'}`,
   listen: memberAddress(id),
   seeds: ids.map(memberAddress),
+  founders: ids.length,
   listenPages: pagesAddress(id),
   allowedOrigins: origins,
 });

@@ -5,6 +5,7 @@ const login = async (): Promise<{ subject: string; token: string; servers: strin
   (await fetch(`/login${location.search}`)).json();
 const show = (selector: string, text: string): void => document.querySelector(selector)?.replaceChildren(text);
 const say = (text: string): void => show('output', text);
+addEventListener('error', ({ message }) => show('#link', message));
 const SEATS = ['A', 'B', 'C'].flatMap((row) => [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `${row}${number}`));
 const buttons = SEATS.map((seat) => Object.assign(document.createElement('button'), { id: seat, textContent: seat }));
 document.querySelector('main')?.append(...buttons);
@@ -34,12 +35,15 @@ function drawSeats(): void {
     const { until, receipt } = isMine ? booking : {};
     button.title = isMine ? (receipt ? 'sold to you' : until ? 'held by you' : 'held while you pay') : booking;
     button.dataset['left'] = until ? `${Math.max(0, Math.ceil((until - behindMs - Date.now()) / 1_000))} s` : '';
-    button.onclick = () => (say(''), (isMine ? buy : hold)(button.id).catch((error: Error) => say(error.message)));
+    const choose = () => (isMine ? buy : hold)(button.id).catch((error: Error) => say(error.message));
+    // The second click of a double click would buy the seat.
+    button.onclick = ({ detail }) => detail < 2 && (say(''), choose());
   }
 }
 setInterval(drawSeats, 250);
-hall.subscribe(({ value, connected, error }) => {
+hall.subscribe(({ connected, error, heardAtMs }) => {
   document.body.classList.toggle('live', connected);
-  show('#link', connected ? `Live for ${subject}` : (error?.message ?? (value ? 'Connection lost' : 'Connecting…')));
+  const offline = heardAtMs ? `Connection lost at ${new Date(heardAtMs).toLocaleTimeString()}` : 'Connecting…';
+  show('#link', connected ? `Live for ${subject}` : (error?.message ?? offline));
   drawSeats();
 });

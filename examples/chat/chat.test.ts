@@ -7,7 +7,7 @@ import { connect as dial, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { findChromium, Fleet, freePorts, program, Subprocess, temporaryFolder } from '@flotilla/fleet';
-import type { FlotillaError, Keyspace } from 'flotilla/client';
+import { connect, type FlotillaError, type Keyspace } from 'flotilla/client';
 import { chromium, type Page } from 'playwright';
 import { expect, onTestFinished, test } from 'vitest';
 
@@ -51,6 +51,7 @@ async function say(visitor: Page, text: string): Promise<void> {
   await visitor.getByLabel('Message').fill(text);
   await visitor.getByLabel('Message').press('Enter');
   await visitor.getByText(text).waitFor();
+  await expect.poll(() => visitor.getByLabel('Message').inputValue(), PATIENCE).toBe('');
 }
 
 async function shows(visitor: Page, messages: readonly string[]): Promise<void> {
@@ -119,6 +120,15 @@ test.skipIf(findChromium() === undefined)('visitors chat through one address, ea
   await say(ada, 'alone');
   await shows(ada, ['hello', 'alone']);
   await shows(bob, ['hello']);
+  await bob.getByText('Last heard').waitFor();
+
+  await using operator = await connect(fleet.endpoints);
+  for (let count = 0; count < 99; count++) await operator.keyspace('chat').put(`eve/${count}`, '.');
+  await ada.getByText('hello').waitFor({ state: 'detached' });
+  await ada.getByRole('button', { name: 'Show earlier' }).click();
+  await ada.getByText('hello').waitFor();
+  await ada.getByLabel('Message').fill('x'.repeat(501));
+  expect(await ada.locator('input:invalid').inputValue()).toHaveLength(501);
   expect([...dialled]).toEqual([`wss://localhost:${port}/flotilla`]);
   expect(errors).toEqual([]);
 });

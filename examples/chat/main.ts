@@ -1,12 +1,12 @@
-import { connect } from 'flotilla/client';
+import { connect, type Keyspace, type KeyValuePair, submission } from 'flotilla/client';
 
 /** Behind the proxy, the page and the cluster share one address. Without it, the page uses `flotilla dev`. */
 const CLUSTER = location.protocol === 'https:' ? `wss://${location.host}/flotilla` : 'ws://127.0.0.1:7101';
 const DAY_MS = 86_400_000;
+const NO_ANSWER = 'No answer. Send it again: it will appear only once.';
 
 const form = find(document, 'form');
-const input = find(form, 'input');
-const status = find(document, 'output');
+const [history, link, status] = [find(document, 'fieldset'), find(document, 'small'), find(document, 'output')];
 let me = '';
 
 /** The client calls this when it connects, and again before each token expires. */
@@ -22,37 +22,44 @@ async function token(): Promise<string> {
 }
 
 try {
-  const db = await connect(CLUSTER, { token });
-  const room = db.keyspace('chat');
+  const room = (await connect(CLUSTER, { token })).keyspace('chat');
   // Try to cheat in the browser's console: await room.put('somebody/1', 'hello')
   Object.assign(globalThis, { room });
 
-  form.onsubmit = (event) => {
-    event.preventDefault();
-    room.put(`${me}/${crypto.randomUUID()}`, input.value, { ttlMs: DAY_MS }).catch(show);
-    form.reset();
-  };
+  const send = submission(({ message }: { message: string }, once) =>
+    room.put(`${me}/${once.idempotencyKey}`, message, { ...once, ttlMs: DAY_MS }),
+  );
+  send.subscribe(({ pending, error, mayBeApplied }) => show(pending ? 'Sending…' : mayBeApplied ? NO_ANSWER : error));
+  form.onsubmit = send.submitForm;
   find(form, 'fieldset').disabled = false;
-  input.focus();
+  find(form, 'input').focus();
 
-  for await (const messages of room.follow({ prefix: '' })) {
-    const inOrder = [...messages.values()].sort((a, b) => a.createRevision - b.createRevision);
-    const rows = inOrder.slice(-100).map(({ key, value }) => newRow(text(key), text(value), (own) => room.delete(own)));
-    find(document, 'ul').replaceChildren(...rows);
-    status.value = messages.size === 0 ? 'Nobody has written yet.' : '';
-  }
+  const messages = room.follow({ prefix: '' });
+  let rowsMax = 100;
+  const draw = (): void => {
+    const { value = new Map<string, KeyValuePair>(), connected, error, heardAtMs } = messages.getSnapshot();
+    const inOrder = [...value.values()].sort((a, b) => a.createRevision - b.createRevision);
+    find(history, 'ul').replaceChildren(...inOrder.slice(-rowsMax).map((pair) => newRow(pair, room)));
+    find(history, 'button').hidden = value.size <= rowsMax;
+    history.disabled = !connected;
+    const offline = heardAtMs ? `Offline. Last heard: ${new Date(heardAtMs).toLocaleString()}.` : 'Connecting…';
+    link.textContent = connected ? (value.size ? '' : 'Nobody has written yet.') : `${offline} ${error?.message ?? ''}`;
+  };
+  find(history, 'button').onclick = () => ((rowsMax += 100), draw());
+  messages.subscribe(draw);
 } catch (error) {
-  show(error);
+  link.textContent = `${String(error)}. Load the page again.`;
 }
 
-function newRow(key: string, message: string, remove: (key: string) => Promise<unknown>): HTMLLIElement {
+function newRow({ key, value }: KeyValuePair, room: Keyspace): HTMLLIElement {
   const row = find(document.importNode(find(document, 'template').content, true), 'li');
   // The key names the author, and the cluster lets nobody else write it.
-  const [author = ''] = key.split('/');
+  const [author = ''] = text(key).split('/');
   find(row, 'cite').textContent = author;
-  find(row, 'span').textContent = message;
+  find(row, 'span').textContent = text(value);
   find(row, 'button').hidden = author !== me;
-  find(row, 'button').onclick = () => void remove(key).catch(show);
+  // The second click of a double click would hit the row that has moved up.
+  find(row, 'button').onclick = ({ detail }) => detail < 2 && room.delete(key).catch(show);
   return row;
 }
 
@@ -61,8 +68,8 @@ function text(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-function show(error: unknown): void {
-  status.value = error instanceof Error ? error.message : String(error);
+function show(problem: Error | string = ''): void {
+  status.value = typeof problem === 'string' ? problem : problem.message;
 }
 
 function find<Tag extends keyof HTMLElementTagNameMap>(parent: ParentNode, tag: Tag): HTMLElementTagNameMap[Tag] {

@@ -1,37 +1,42 @@
-import { replicate } from 'flotilla/browser';
+import { NO_KEY, replicate, submission } from 'flotilla/browser';
 import { type Item, list } from './list.ts';
 
+const NO_ANSWER = 'No answer. Add it again: it will appear only once.';
 const form = find(document, 'form');
-const input = find(form, 'input');
 const rows = find(document, 'ul');
-const status = find(document, 'output');
+const link = find(document, 'small');
 
 try {
   const tabs = await replicate({ machine: list, name: 'shared-list' });
-  const shared = tabs.of();
-
-  form.onsubmit = (event) => {
-    event.preventDefault();
-    report(shared.add(input.value));
-    form.reset();
-  };
+  const add = submission(({ text }: { text: string }, once) => tabs.of(NO_KEY, once).add(text));
+  add.subscribe(({ error, mayBeApplied }) => show(mayBeApplied ? NO_ANSWER : error));
+  form.onsubmit = add.submitForm;
   find(form, 'fieldset').disabled = false;
-  input.focus();
+  find(form, 'input').focus();
 
-  for await (const { items } of tabs.follow()) {
+  const live = tabs.follow();
+  const draw = (): void => {
+    const { value: { items } = list.initial(), connected, error } = live.getSnapshot();
     // Rows that stay are kept, and so is the keyboard's focus.
     for (const row of rows.querySelectorAll('li')) if (!items.has(row.value)) row.remove();
     for (const [id, item] of items) {
       const row = rows.querySelector(`li[value="${id}"]`) ?? rows.appendChild(newRow(id, item));
-      const box = find(row, 'input');
+      const [box, button] = [find(row, 'input'), find(row, 'button')];
       box.checked = item.done;
-      box.onchange = () => report(shared.tick(id, box.checked));
-      find(row, 'button').onclick = () => report(shared.discard(id));
+      box.disabled = button.disabled = !connected;
+      box.onchange = () =>
+        tabs
+          .of()
+          .tick(id, box.checked)
+          .catch((problem: Error) => (show(problem), draw()));
+      // The second click of a double click would hit the row that has moved up.
+      button.onclick = ({ detail }) => detail < 2 && tabs.of().discard(id).catch(show);
     }
-    status.value = items.size === 0 ? 'The list is empty.' : '';
-  }
+    link.textContent = error?.message ?? (connected ? (items.size ? '' : 'The list is empty.') : 'Opening the list…');
+  };
+  live.subscribe(draw);
 } catch (error) {
-  show(error);
+  link.textContent = String(error);
 }
 
 function newRow(id: number, { text }: Item): HTMLLIElement {
@@ -42,12 +47,8 @@ function newRow(id: number, { text }: Item): HTMLLIElement {
   return row;
 }
 
-function report(call: Promise<void>): void {
-  call.catch(show);
-}
-
-function show(error: unknown): void {
-  status.value = error instanceof Error ? error.message : String(error);
+function show(problem: Error | string = ''): void {
+  find(document, 'output').value = typeof problem === 'string' ? problem : problem.message;
 }
 
 function find<Tag extends keyof HTMLElementTagNameMap>(parent: ParentNode, tag: Tag): HTMLElementTagNameMap[Tag] {

@@ -7,6 +7,7 @@ const NEW_ITEM = '[aria-label="New item"]';
 async function add(tab: BrowserTab, text: string): Promise<void> {
   await tab.type(NEW_ITEM, `${text}\n`);
   await tab.shows('li label', text);
+  await expect.poll(() => tab.evaluate(`document.querySelector('input').value`), { timeout: 60_000 }).toBe('');
 }
 
 /** Waits until a tab shows these items. A ticked one starts with `x`. */
@@ -30,6 +31,7 @@ test.for(ENGINES)('$name: tabs share the list, and keep it when they reload and 
   await first.type(NEW_ITEM, ' ');
   await first.click('form button');
   await first.shows('output', 'An item needs a text.');
+  expect(await first.evaluate(`document.querySelector('input').value`)).toBe(' ');
 
   const second = await browser.open(url);
   const third = await browser.open(url);
@@ -41,9 +43,12 @@ test.for(ENGINES)('$name: tabs share the list, and keep it when they reload and 
   await second.reload();
   await second.click(`[aria-label="Remove ${MARKUP}"]`);
   await shows(third, ['x milk', 'bread']);
+  // The second click of a double click.
+  await third.evaluate(`document.querySelector('li button').dispatchEvent(new MouseEvent('click', { detail: 2 }))`);
+  await add(third, 'salt');
 
   await second.close();
   await third.close();
-  await shows(await browser.open(url), ['x milk', 'bread']);
+  await shows(await browser.open(url), ['x milk', 'bread', 'salt']);
   expect(await browser.errors()).toEqual([]);
 });

@@ -1,23 +1,23 @@
 // The page: it shows all members, writes to the servers, and reads from its own replica.
-import { FlotillaClient } from '@flotilla/client';
+import { FlotillaClient, submission } from '@flotilla/client';
 import { joinCluster, toServers } from './replica.ts';
-import type { PageSettings, Report } from './servers.ts';
-
-interface ServerState {
-  readonly name: string;
-  readonly isRunning: boolean;
-  readonly report?: Report;
-}
+import type { PageSettings, Report, ServerState } from './servers.ts';
 
 const REFRESH_MS = 250;
+/** A report of this age is shown as old. */
+const SILENT_MS = 3_000;
+/** With the braces, all notes are in one group, which numbers them in order. */
+const NOTES = '{notes}/';
 const NOTES_SHOWN = 12;
+const NO_ANSWER = 'No answer: a write needs two of the three servers. Write it again: it will appear only once.';
 const PROTOCOLS: Record<string, string> = { quic: 'QUIC', wt: 'WebTransport', ws: 'WebSocket' };
 
-const get = async <T>(path: string): Promise<T> => (await fetch(path)).json() as Promise<T>;
+const get = async <T>(path: string): Promise<T> =>
+  (await fetch(path, { signal: AbortSignal.timeout(5 * SILENT_MS) })).json() as Promise<T>;
 const cards = [...document.querySelectorAll('.members section')];
-const [form, input, list, output] = (['form', 'input', 'ol', 'output'] as const).map((tag) =>
+const [form, input, list, output, earlier] = (['form', 'input', 'ol', 'output', '#earlier'] as const).map((tag) =>
   document.querySelector(tag),
-) as [HTMLFormElement, HTMLInputElement, HTMLElement, HTMLElement];
+) as [HTMLFormElement, HTMLInputElement, HTMLElement, HTMLElement, HTMLElement];
 const say = (text: unknown): void => void (output.textContent = text instanceof Error ? text.message : String(text));
 
 function fill(card: Element | undefined, texts: Record<string, string>): void {
@@ -33,19 +33,20 @@ function describeLinks(links: Report['links']): string {
   return lines.sort().join('\n') || 'none';
 }
 
-function showServer({ name, isRunning, report }: ServerState, at: number): void {
-  const live = isRunning ? report : undefined;
+function showServer({ name, isRunning, report, ageMs = 0 }: ServerState, at: number): void {
+  const running = report === undefined ? 'starting' : report.isReady ? 'ready' : 'not ready';
   fill(cards[at], {
     name,
-    runtime: report?.runtime ?? '',
-    state: isRunning ? (live?.isReady === true ? 'ready' : 'not ready') : 'stopped',
-    leads: live?.leads.map((group) => `group ${group}`).join(', ') || 'nothing',
-    links: describeLinks(live?.links ?? []),
+    ...(report && { runtime: report.runtime }),
+    state: ageMs > SILENT_MS ? `last heard ${Math.round(ageMs / 1_000)} s ago` : isRunning ? running : 'stopped',
+    leads: report?.leads.map((group) => `group ${group}`).join(', ') || 'nothing',
+    links: describeLinks(report?.links ?? []),
     switch: isRunning ? 'Stop' : 'Start',
   });
   const button = cards[at]?.querySelector('button');
-  if (button)
-    button.onclick = () => void fetch(`/${isRunning ? 'stop' : 'start'}/${at}`, { method: 'POST' }).catch(say);
+  const toggle = () => fetch(`/${isRunning ? 'stop' : 'start'}/${at}`, { method: 'POST' }).catch(say);
+  // The second click of a double click would undo the first.
+  if (button) button.onclick = ({ detail }) => detail < 2 && toggle();
 }
 
 /** Repeats a step for as long as the page is open. */
@@ -64,45 +65,53 @@ async function run(): Promise<never> {
     if (name.startsWith('flotilla-three-runtimes-') && name !== settings.database) indexedDB.deleteDatabase(name);
   say('Joining the cluster…');
   const { node, replica } = await joinCluster(settings, settings.database);
-  say('');
 
   let servers: FlotillaClient | undefined;
-  form.onsubmit = async (event) => {
-    event.preventDefault();
-    // A second Enter must not store the note again.
-    if (input.readOnly) return;
-    input.readOnly = true;
-    const key = `note/${Date.now()}/${crypto.randomUUID()}`;
-    say('Writing…');
-    try {
-      servers ??= await FlotillaClient.connect({ endpoints: settings.seeds, transports: [toServers(settings)] });
-      await servers.put(key, input.value);
-      form.reset();
-      say('Stored by a majority of the servers.');
-    } catch (error) {
-      say(`No answer: a write needs two of the three servers. ${String(error)}`);
-    }
-    input.readOnly = false;
-  };
+  const write = submission(async ({ note }: { note: string }, once) => {
+    servers ??= await FlotillaClient.connect({ endpoints: settings.seeds, transports: [toServers(settings)] });
+    return servers.put(NOTES + once.idempotencyKey, note, once);
+  });
+  write.subscribe(({ pending, error, mayBeApplied, result }) =>
+    say(
+      pending
+        ? 'Writing…'
+        : mayBeApplied
+          ? NO_ANSWER
+          : (error ?? (result ? 'Stored by a majority of the servers.' : '')),
+    ),
+  );
+  form.onsubmit = write.submitForm;
   input.disabled = false;
 
+  let limit = NOTES_SHOWN;
+  earlier.onclick = () => (limit += NOTES_SHOWN);
   return keepShowing(async () => {
     const links = node.status().peers.filter(({ connected }) => connected);
     // A member stays ready without a server, since it can still read its own replica.
     const { phase } = node.lifecycle;
     const state = phase !== 'ready' ? phase : links.length > 0 ? 'connected' : 'disconnected';
     fill(cards.at(-1), { state, links: describeLinks(links) });
-    const { kvs } = await replica.range(
-      { prefix: 'note/' },
-      { consistency: 'stale', sortOrder: 'descend', limit: NOTES_SHOWN },
+    const { kvs, more } = await replica.range(
+      { prefix: NOTES },
+      { consistency: 'stale', sortTarget: 'create', sortOrder: 'descend', limit },
     );
+    earlier.hidden = !more;
     const notes = kvs.map((pair) => pair.text());
     if (notes.join('\n') === [...list.children].map(({ textContent }) => textContent).join('\n')) return;
     list.replaceChildren(...notes.map((textContent) => Object.assign(document.createElement('li'), { textContent })));
   });
 }
 
-void keepShowing(async () => (await get<ServerState[]>('/servers')).forEach(showServer));
+let heard = { states: [] as ServerState[], atMs: 0 };
+void keepShowing(async () => {
+  const states = await get<ServerState[]>('/servers').catch(() => undefined);
+  if (states !== undefined) heard = { states, atMs: Date.now() };
+});
+// The reports grow old also while the web server does not answer.
+setInterval(() => {
+  for (const [at, state] of heard.states.entries())
+    showServer({ ...state, ageMs: (state.ageMs ?? 0) + Date.now() - heard.atMs }, at);
+}, REFRESH_MS);
 // Only one tab at a time can open the database.
 say('Another tab has the replica. This tab takes over when that one closes.');
 navigator.locks.request('replica', run).catch(say);

@@ -43,7 +43,7 @@ const routes = new Map<string, () => [type: string, body: string] | Promise<[str
   ['GET /style.css', () => ['text/css', readFileSync(fileOf('style.css'), 'utf8')]],
   ['GET /main.js', () => ['text/javascript', script.outputFiles[0]?.text ?? '']],
   ['GET /settings', () => json({ ...settings, note, database: basename(folder) })],
-  ['GET /servers', () => json(servers.map(({ name, isRunning, report }) => ({ name, isRunning, report })))],
+  ['GET /servers', () => json(servers.map(({ state }) => state))],
 ]);
 for (const [at, server] of servers.entries()) {
   routes.set(`POST /start/${at}`, () => json(server.start() ?? 'started'));

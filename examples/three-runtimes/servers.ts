@@ -24,11 +24,18 @@ export interface Report {
   readonly links: readonly { readonly name: string; readonly address: string | null }[];
 }
 
+export interface ServerState {
+  readonly name: string;
+  readonly isRunning: boolean;
+  readonly report?: Report;
+  readonly ageMs?: number;
+}
+
 export class Server {
   readonly #command: readonly [string, ...string[]];
   #process: ChildProcess | undefined;
   readonly name: string;
-  report: Report | undefined;
+  #last: { readonly report: Report; readonly atMs: number } | undefined;
 
   constructor(runtime: string, folder: string, options: ServeOptions & { readonly nodeName: string }) {
     const program = [join(import.meta.dirname, 'server.ts'), JSON.stringify(options)];
@@ -51,12 +58,25 @@ export class Server {
     return this.#process !== undefined;
   }
 
+  /** What the running process has last printed, and how long ago. */
+  get state(): ServerState {
+    const { name, isRunning } = this;
+    return {
+      name,
+      isRunning,
+      ...(this.#last && { report: this.#last.report, ageMs: performance.now() - this.#last.atMs }),
+    };
+  }
+
   start(): void {
     if (this.isRunning) return;
     const [command, ...args] = this.#command;
     const child = (this.#process = spawn(command, args, { cwd: ROOT, stdio: ['pipe', 'pipe', 'inherit'] }));
-    createInterface(child.stdout).on('line', (line) => (this.report = JSON.parse(line) as Report));
-    child.on('close', () => (this.#process = undefined));
+    createInterface(child.stdout).on(
+      'line',
+      (line) => (this.#last = { report: JSON.parse(line) as Report, atMs: performance.now() }),
+    );
+    child.on('close', () => (this.#process = this.#last = undefined));
   }
 
   /** As abrupt as a crash. The folder stays. */

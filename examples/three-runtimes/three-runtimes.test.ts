@@ -81,8 +81,12 @@ test.for([
   await Promise.all([0, 1, 2].map((at) => post(`stop/${at}`)));
   await page.shows(`${card(4)}[data-state=disconnected]`);
   if (protocols.includes('WebTransport')) await sleep(OUTAGE_MS);
+  await page.type('input', 'after an outage\n');
+  await page.shows('output', 'No answer');
   await startAll();
-  await write('after an outage');
+  await page.click('form button');
+  await page.shows('output', 'Stored');
+  await page.shows('li:first-child', 'after an outage');
   expect(await page.evaluate<number>('failedHandshakes')).toBeLessThanOrEqual(FAILED_HANDSHAKES_MAX);
   const notes = ['after an outage', 'before an outage', 'after a reload', 'with Node again', 'without Node', MARKUP];
   expect(await page.texts('li')).toEqual(notes);
@@ -97,4 +101,6 @@ test.for([
     ).end(),
   );
   expect(await status).toBe(302);
+  example.signal('SIGSTOP');
+  await page.shows(`${card(1)} .state`, 'last heard').finally(() => example.signal('SIGCONT'));
 });

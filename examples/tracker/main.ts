@@ -1,4 +1,4 @@
-import { connect } from 'flotilla/client';
+import { connect, lazyStore, submission } from 'flotilla/client';
 import type * as Team from './team.ts';
 import type { user } from './user.ts';
 
@@ -8,45 +8,53 @@ const show = (selector: string, ...content: (string | Node)[]): void =>
   document.querySelector(selector)?.replaceChildren(...content);
 const element = (tag: string, properties: object): HTMLElement =>
   Object.assign(document.createElement(tag), properties);
-const act = (work: Promise<unknown>): void =>
-  void work.then(
-    () => show('output'),
-    (error: Error) => show('output', error.message),
-  );
+const linkTo = (textContent: string, place: Record<string, string>): HTMLElement =>
+  element('a', { textContent, href: `?${new URLSearchParams({ user: subject, team: key, ...place }).toString()}` });
+const showError = (error?: { message: string }): void => show('output', error?.message ?? '');
+addEventListener('error', showError);
 
 const { key, subject, servers } = await login();
 const client = await connect(servers, { token: async () => (await login()).token });
 const teams = client.machine<typeof Team>('team');
-const team = teams.of(key);
 show('h1', `Issues of ${key}`);
 
-document.addEventListener('submit', (event) => {
-  event.preventDefault();
-  const form = event.target as HTMLFormElement;
-  const { text = '', due } = Object.fromEntries(new FormData(form)) as Record<string, string>;
-  act(form.id === 'add' ? team.add(text, due ? Date.parse(due) : undefined) : team[form.id as 'ask' | 'invite'](text));
-  form.reset();
-});
-
-async function drawBoard(): Promise<void> {
-  // The first visitor founds the team.
-  await team.invite(subject);
-  for await (const { issues, answer } of teams.follow(key, { query: 'board' })) {
-    const items = issues.map(({ id, title, reminders }) => {
-      const item = element('li', { textContent: `${title} ${'(due) '.repeat(reminders)}` });
-      item.append(element('button', { textContent: 'Close', onclick: () => act(team.close(id)) }));
-      return item;
-    });
-    show('ul', ...items);
-    show('blockquote', answer?.text ?? '');
-  }
+for (const form of document.forms) {
+  const send = submission(({ text, due }: { text: string; due?: string }, once) =>
+    form.id === 'add'
+      ? teams.of(key, once).add(text, due ? Date.parse(due) : undefined)
+      : teams.of(key, once)[form.id as 'ask' | 'invite'](text),
+  );
+  send.subscribe(({ pending, error, mayBeApplied }) => {
+    const problem = mayBeApplied ? 'No answer. Send it again: it will count only once.' : (error?.message ?? '');
+    show(`#${form.id} output`, pending ? 'Sending…' : problem);
+  });
+  form.onsubmit = send.submitForm;
 }
 
-act(drawBoard());
-for await (const names of client.machine<typeof user>('user').follow(subject, { query: 'teams' }))
-  show(
-    'nav',
-    ...names.map((name) =>
-      element('a', { textContent: name, href: `?${new URLSearchParams({ user: subject, team: name }).toString()}` }),
-    ),
-  );
+const before = Number(new URLSearchParams(location.search).get('before') ?? Number.MAX_SAFE_INTEGER);
+lazyStore(async () => {
+  // The first visitor founds the team.
+  await teams.of(key).invite(subject);
+  return teams.follow(key, { query: 'board', args: [before] });
+}).subscribe(({ value: { issues = [], hasMore } = {}, connected, error, heardAtMs }) => {
+  const items = issues.map(({ id, title, reminders }) => {
+    const item = element('li', { textContent: `${title} ${'(due) '.repeat(reminders)}` });
+    // The second click of a double click would hit the row that has moved up.
+    const onclick = ({ detail }: MouseEvent) =>
+      detail < 2 &&
+      teams
+        .of(key)
+        .close(id)
+        .then(() => showError(), showError);
+    item.append(element('button', { textContent: 'Close', disabled: !connected, onclick }));
+    return item;
+  });
+  show('ul', ...items, hasMore ? linkTo('Older issues', { before: String(issues.at(-1)?.id) }) : '');
+  const age = heardAtMs ? `This list is from ${new Date(heardAtMs).toLocaleString()}. ` : '';
+  show('#link', connected ? '' : age + (error?.message ?? 'Connecting…'));
+});
+teams.follow(key, { query: 'lastAnswer' }).subscribe(({ value }) => show('blockquote', value ?? ''));
+client
+  .machine<typeof user>('user')
+  .follow(subject, { query: 'teams' })
+  .subscribe(({ value = [] }) => show('nav', ...value.map((team) => linkTo(team, { team }))));

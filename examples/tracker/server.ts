@@ -25,7 +25,7 @@ async function answerTo({ pathname, searchParams }: URL): Promise<[string, strin
   // Stands for your login: here, people are who they say they are.
   const [subject, key] = [searchParams.get('user') || 'ada', searchParams.get('team') || 'harbour'];
   const grants = [
-    { machine: 'team', key, commands: ['invite', 'add', 'close', 'ask'], queries: ['board'] },
+    { machine: 'team', key, commands: ['invite', 'add', 'close', 'ask'], queries: ['board', 'lastAnswer'] },
     { machine: 'user', key: subject, queries: ['teams'] },
   ];
   const token = await signToken(await readFile('data/token-key.json', 'utf8'), { subject, grants });

@@ -1,5 +1,5 @@
 // The database of one team. The members import this module, and so do their threads. The page imports only its type.
-import { desc, eq, sql } from 'drizzle-orm';
+import { desc, eq, lt, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/durable-sqlite';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import type { Database, DatabaseEffectContext } from 'flotilla/sqlite';
@@ -9,7 +9,8 @@ type Db = Database<{ commands: typeof commands; effects: typeof effects }, { use
 
 export const people = sqliteTable('people', { name: text().primaryKey() });
 export const issues = sqliteTable('issues', {
-  id: integer().primaryKey(),
+  // Without autoIncrement, a new issue could get the id of a closed one, which a page may still show.
+  id: integer().primaryKey({ autoIncrement: true }),
   title: text().notNull(),
   timer: text(),
   reminders: integer().notNull().default(0),
@@ -19,6 +20,7 @@ export const answers = sqliteTable('answers', {
   question: text().notNull(),
   text: text().notNull().default(''),
 });
+const PAGE_ISSUES = 100;
 export const migrations = new URL('drizzle', import.meta.url);
 
 // One Drizzle serves all calls, which are synchronous. That is faster than a new one for each statement.
@@ -82,10 +84,16 @@ export const commands = {
 };
 
 export const queries = {
-  board(db: Db) {
+  /** The newest issues whose ids are below `before`. */
+  board(db: Db, before: number) {
     check(db);
-    const answer = orm(db).select().from(answers).orderBy(desc(answers.id)).get();
-    return { issues: orm(db).select().from(issues).orderBy(desc(issues.id)).limit(100).all(), answer };
+    const newestFirst = orm(db).select().from(issues).where(lt(issues.id, before)).orderBy(desc(issues.id));
+    const rows = newestFirst.limit(PAGE_ISSUES + 1).all();
+    return { issues: rows.slice(0, PAGE_ISSUES), hasMore: rows.length > PAGE_ISSUES };
+  },
+  lastAnswer(db: Db) {
+    check(db);
+    return orm(db).select().from(answers).orderBy(desc(answers.id)).get()?.text;
   },
 };
 

@@ -16,6 +16,7 @@ import { build } from 'esbuild';
 import { chromium, type Page } from 'playwright';
 import { expect, onTestFinished, test } from 'vitest';
 
+const PATIENCE = { timeout: 60_000 };
 const HERE = import.meta.dirname;
 /** Those of the README. Here, the data is in another folder than the code. */
 const PERMISSIONS = serverPermissions({
@@ -37,9 +38,9 @@ async function nextRelease(): Promise<string> {
   for (const name of ['server.ts', 'team.ts', 'user.ts', 'index.html', 'drizzle'])
     await cp(`${HERE}/${name}`, `${copy}/${name}`, { recursive: true });
   const journal = JSON.parse(await readFile(`${copy}/drizzle/meta/_journal.json`, 'utf8'));
-  journal.entries.push({ ...journal.entries[0], idx: 1, when: journal.entries[0].when + 1, tag: '0001_stars' });
+  journal.entries.push({ ...journal.entries[1], idx: 2, when: journal.entries[1].when + 1, tag: '0002_stars' });
   await writeFile(`${copy}/drizzle/meta/_journal.json`, JSON.stringify(journal));
-  await writeFile(`${copy}/drizzle/0001_stars.sql`, 'ALTER TABLE `issues` ADD `stars` integer DEFAULT 0;');
+  await writeFile(`${copy}/drizzle/0002_stars.sql`, 'ALTER TABLE `issues` ADD `stars` integer DEFAULT 0;');
   return copy;
 }
 
@@ -93,8 +94,15 @@ test.skipIf(findChromium() === undefined)(
     for (const [at, title] of titles.entries()) {
       const due = new Date(Date.now() + 4_000 * (at + 1)).toISOString().slice(0, 19).replace(/:00$/, '');
       await submit(ada, 'Add', { Issue: title, Due: due });
+      await expect.poll(() => ada.getByLabel('Issue').inputValue(), PATIENCE).toBe('');
     }
+    // The second click comes after the next row has moved up.
     await bob.locator('li', { hasText: 'closed' }).getByRole('button').click();
+    await bob.getByText('closed').waitFor({ state: 'detached' });
+    await bob.getByRole('button', { name: 'Close' }).first().dispatchEvent('click', { detail: 2 });
+    await submit(ada, 'Add', { Issue: 'x'.repeat(201) });
+    await ada.getByText('Write 1 to 200 characters.').waitFor();
+    expect(await ada.getByLabel('Issue').inputValue()).toHaveLength(201);
     await submit(ada, 'Ask', { Question: 'why' });
     const next = await nextRelease();
     for (const at of [1, 2, 0]) {
@@ -103,11 +111,20 @@ test.skipIf(findChromium() === undefined)(
       await healthy();
     }
     await bob.getByText('Nobody has ever asked me "why" before.', { exact: true }).waitFor();
+
+    // Frozen servers get the call, and apply it once they go on. The page has given up by then.
+    for (const server of servers) server.signal('SIGSTOP');
     await submit(ada, 'Add', { Issue: 'after' });
+    await Promise.all([ada.getByText('No answer').waitFor(), bob.getByText('This list is from').waitFor()]);
+    expect(await bob.getByRole('button', { name: 'Close', disabled: true }).count()).toBe(3);
+    for (const server of servers) server.signal('SIGCONT');
+    await healthy();
+    await submit(ada, 'Add', {});
+    await expect.poll(() => ada.getByLabel('Issue').inputValue(), PATIENCE).toBe('');
     await expect
-      .poll(() => bob.locator('li').allInnerTexts(), { timeout: 60_000 })
+      .poll(() => bob.locator('li').allInnerTexts(), PATIENCE)
       .toEqual(['after Close', 'nets (due) Close', 'ropes (due) Close', '<b>tide</b> (due) Close']);
-    expect(JSON.parse((await flotilla('tenant show harbour --json')).stdout)).toMatchObject({ migrations: 2 });
+    expect(JSON.parse((await flotilla('tenant show harbour --json')).stdout)).toMatchObject({ migrations: 3 });
     // A member whose threads cannot import the module says so, and goes on without them.
     expect(servers.map(({ stderr }) => stderr).join()).not.toContain('flotilla');
   },

@@ -14,9 +14,19 @@ import { replaceImportByRequire } from './require-for-import.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'sqlite', 'testing', 'tokens'].map(
-      (name) => [name, `packages/6-entry/flotilla/dist/${name}${extension}`],
-    ),
+    [
+      'index',
+      'browser-index',
+      'browser',
+      'client',
+      'conformance',
+      'http',
+      'parts',
+      'react',
+      'sqlite',
+      'testing',
+      'tokens',
+    ].map((name) => [name, `packages/6-entry/flotilla/dist/${name}${extension}`]),
   );
 /**
  * `flotilla/testing` runs tenants with SQLite, which a page must not get. So the choice between these two files is left

@@ -66,9 +66,22 @@ test('components render on a server, and follow their keys through an outage', a
   await allShow('1 to do, live');
   await fleet.at(1).kill();
   await allShow('1 to do, offline');
+  const form = tabs.get('/react.html');
+  const submit = () => form.evaluate(`document.forms[0].requestSubmit()`);
+  const formHas = (selector, text) =>
+    until(
+      `${selector} has "${text}"`,
+      async () => (await form.evaluate(`document.querySelector('${selector}').value`)) === text,
+    );
+  await form.evaluate(`document.querySelector('input').value = 'typed'`);
+  await submit();
+  await formHas('output', 'No answer. Try again.');
+  await formHas('input', 'typed');
   fleet.at(1).start();
   await fleet.at(1).ready();
-  expect((await post('/todos')).status).toBe(201);
+  await allShow('1 to do, live');
+  await submit();
+  await formHas('input', '');
   await allShow('2 to do, live');
 });
 

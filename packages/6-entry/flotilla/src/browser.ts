@@ -12,6 +12,7 @@ export {
   type Live,
   type LiveSnapshot,
   type LiveStore,
+  type FormSubmitEvent,
   type SendInput,
   type Submission,
   submission,

@@ -59,6 +59,7 @@ export {
   type KeyValuePair,
   type Contender,
   lazyStore,
+  type FormSubmitEvent,
   type SendInput,
   type Submission,
   submission,

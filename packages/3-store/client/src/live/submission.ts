@@ -3,6 +3,7 @@ import { check, FlotillaError, FUNCTION, isError, isFlotillaError } from '@floti
 import { encodeValue, isThrownByCommand } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
+import { fieldsOf, type FormSubmitEvent, resetIfUnchanged } from './form-fields.js';
 import { callIsolated } from './shared-store.js';
 
 /** The cluster knows a key for ten minutes. A repeat that begins later than this might arrive too late (ms). */
@@ -30,6 +31,13 @@ export interface Submission<Input, Result> extends SubmissionSnapshot<Result> {
    * under way, it does nothing, and resolves to false.
    */
   readonly submit: (input: Input) => Promise<boolean>;
+  /**
+   * A handler for a form's `submit` event. The input is an object with the form's named fields. After a success, it
+   * resets the form, unless a field has changed meanwhile.
+   */
+  readonly submitForm: Input extends Partial<Record<keyof Input, string>>
+    ? (event: FormSubmitEvent) => Promise<boolean>
+    : never;
   /** Calls the listener now, and after each change. Returns the function that unsubscribes. */
   readonly subscribe: (listener: (snapshot: SubmissionSnapshot<Result>) => void) => () => void;
   readonly getSnapshot: () => SubmissionSnapshot<Result>;
@@ -78,7 +86,10 @@ export function submissionOn<Input, Result>(
     for (const notify of Array.from(listeners)) if (listeners.has(notify)) notify();
   }
 
-  async function attempt(input: Input): Promise<Partial<SubmissionSnapshot<Result>>> {
+  async function attempt(inputOf: () => Input): Promise<Partial<SubmissionSnapshot<Result>>> {
+    // A subscriber may disable the fields of a form, which then has no values.
+    const input = inputOf();
+    publish({ pending: true });
     const [encoded, nowMs] = [encodeValue(input, 'input'), runtime.wallClock()];
     const earlier = draft !== undefined && equals(draft.encoded, encoded) ? draft : undefined;
     const isOver = earlier !== undefined && nowMs >= earlier.untilMs;
@@ -96,14 +107,25 @@ export function submissionOn<Input, Result>(
     }
   }
 
+  async function submit(inputOf: () => Input): Promise<boolean> {
+    if (snapshot.pending) return false;
+    const outcome = await attempt(inputOf).catch((thrown: unknown) => ({ error: errorOf(thrown) }));
+    publish(outcome);
+    return outcome.error === undefined;
+  }
+
+  async function submitForm(event: FormSubmitEvent): Promise<boolean> {
+    event.preventDefault();
+    const { target: form } = event;
+    let sent = {};
+    const hasSucceeded = await submit(() => (sent = fieldsOf(form)) as Input);
+    if (hasSucceeded) resetIfUnchanged(form, sent);
+    return hasSucceeded;
+  }
+
   return {
-    async submit(input) {
-      if (snapshot.pending) return false;
-      publish({ pending: true });
-      const outcome = await attempt(input).catch((thrown: unknown) => ({ error: errorOf(thrown) }));
-      publish(outcome);
-      return outcome.error === undefined;
-    },
+    submit: (input) => submit(() => input),
+    submitForm: submitForm as Submission<Input, Result>['submitForm'],
     subscribe(listener) {
       listener(snapshot);
       const notify = (): void => callIsolated(listener, snapshot);

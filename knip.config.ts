@@ -33,6 +33,9 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
 /** Programs and libraries that tests find in node_modules without importing them. Release 0.3.0 needs hono. */
 const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'hono', 'workerd'];
 
+/** The optional peer of `flotilla/react`, which the compiler and the tests of the package need. */
+const PEERS = ['react'];
+
 /** Packages of the workspace that the examples and their tests import. */
 const FOR_EXAMPLES = [/^@flotilla\/(fleet|client|cluster|kv|runtime|storage-browser|transport.*)$/];
 
@@ -68,6 +71,7 @@ const config: KnipConfig = {
       ignoreDependencies: [
         ...Object.keys(manifestAt('package.json').dependencies ?? {}),
         ...FOUND_BY_PATH,
+        ...PEERS,
         ...FOR_EXAMPLES,
         // The site has a manifest of its own, outside the workspace.
         'vitepress',

@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { patchU32 } from './byte-writer.js';
 import { ByteReader, ByteWriter, copyRange } from './internal.js';
 
 describe('a writer', () => {
@@ -65,10 +64,10 @@ describe('a writer', () => {
     const writer = new ByteWriter();
     writer.u32(0);
     writer.string('text');
-    patchU32(writer, 0, writer.length);
+    writer.patchU32(0, writer.length);
     expect(new ByteReader(writer.view()).u32()).toBe(9);
-    expect(() => patchU32(writer, 6, 1)).toThrow(RangeError);
-    expect(() => patchU32(writer, -1, 1)).toThrow(RangeError);
+    expect(() => writer.patchU32(6, 1)).toThrow(RangeError);
+    expect(() => writer.patchU32(-1, 1)).toThrow(RangeError);
   });
 
   test('truncate discards the bytes after a length', () => {

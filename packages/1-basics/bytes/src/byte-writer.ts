@@ -95,6 +95,11 @@ export class ByteWriter {
     this.#length += 8;
   }
 
+  /** Overwrites four bytes, for example with a length or checksum that is known only at the end. */
+  patchU32(offset: number, value: number): void {
+    new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#length).setUint32(offset, value, true);
+  }
+
   /**
    * A safe integer ≥ 0 in 1 to 8 bytes: seven bits per byte, low bits first; the high bit marks that more bytes follow.
    */
@@ -237,10 +242,4 @@ const SHORT_COPY_MAX = 32;
 export function copyRange(source: Uint8Array, start: number, length: number, target: Uint8Array, at: number): void {
   if (length <= SHORT_COPY_MAX) for (let i = 0; i < length; i++) target[at + i] = source[start + i] as number;
   else target.set(length === source.length ? source : source.subarray(start, start + length), at);
-}
-
-/** Overwrites four written bytes with a length that is known only at the end. @throws {RangeError} */
-export function patchU32(writer: ByteWriter, offset: number, value: number): void {
-  const { buffer, byteOffset, length } = writer.view();
-  new DataView(buffer, byteOffset, length).setUint32(offset, value, true);
 }

@@ -1,7 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export * from './base64.js';
 export * from './codec.js';
-export { copyRange, patchU32, prefixedLength, SHARED_BYTES, VARINT_BYTES_MAX, varintLength } from './byte-writer.js';
+export { copyRange, prefixedLength, SHARED_BYTES, VARINT_BYTES_MAX, varintLength } from './byte-writer.js';
 export { addressParts, isLocalScheme } from './address-parts.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { sum } from './sum.js';

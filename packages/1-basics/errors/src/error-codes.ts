@@ -23,73 +23,63 @@ export type DetailKinds<C extends ErrorCode> =
           : KindOf<ErrorDetails[C][K]>;
       };
 
-/** The default outcome and the details of a code, for creating and encoding its errors. */
-export interface ErrorShape<C extends ErrorCode = ErrorCode> {
-  /** The default outcome of an error with this code. */
-  readonly outcome: Outcome;
-  readonly details: DetailKinds<C>;
-}
-
 /**
- * All error codes. To add one, extend `ErrorDetails`, this table and error-meanings.ts, and run `npm run reference`.
- * Codes are on the wire: never rename or reuse one.
+ * The default outcome and the details of each code. To add one, extend `ErrorDetails`, this table and
+ * error-meanings.ts, and run `npm run reference`. Codes are on the wire: never rename or reuse one.
  */
-export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
-  NotLeader: { outcome: 'definite', details: { group: 'number', leader: 'number?', address: 'string?' } },
-  WrongOwner: { outcome: 'definite', details: { vshard: 'number', hint: 'number?' } },
-  VShardNotMapped: { outcome: 'definite', details: { vshard: 'number' } },
-  GroupNotFound: { outcome: 'definite', details: { group: 'number' } },
-  GroupStopped: { outcome: 'unknown', details: { group: 'number', reason: 'string' } },
-  ProposalDropped: { outcome: 'definite', details: { group: 'number', reason: 'string' } },
-  ProposalOutcomeUnknown: { outcome: 'unknown', details: { group: 'number', index: 'number?' } },
-  ConfChangeInProgress: { outcome: 'definite', details: { group: 'number' } },
-  ConfChangeInvalid: { outcome: 'definite', details: { group: 'number', reason: 'string' } },
-  UnsafeMembershipChange: {
-    outcome: 'definite',
-    details: { node: 'number', group: 'number', voters: 'number', required: 'number', heldBackBy: 'number?' },
-  },
-  QuorumLost: { outcome: 'unknown', details: { group: 'number', reachable: 'number', voters: 'number' } },
-  Overloaded: { outcome: 'definite', details: { resource: 'string', limit: 'number', retryAfterMs: 'number?' } },
-  SessionExpired: { outcome: 'unknown', details: { session: 'string' } },
-  LeaseExpired: { outcome: 'definite', details: { lease: 'number' } },
-  KeyspaceDropped: { outcome: 'definite', details: { keyspace: 'number' } },
-  PermissionDenied: { outcome: 'definite', details: { action: 'string', grant: 'string?' } },
-  StorageFailed: { outcome: 'unknown', details: { operation: 'string', path: 'string?' } },
-  StorageCorrupt: { outcome: 'definite', details: { path: 'string', offset: 'number', reason: 'string' } },
-  StorageLocked: { outcome: 'definite', details: { path: 'string' } },
-  StorageFull: { outcome: 'definite', details: { path: 'string?' } },
-  QuotaExceeded: {
-    outcome: 'definite',
-    details: { quota: 'string', used: 'number', limit: 'number', node: 'number?' },
-  },
-  IncompatibleVersion: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
-  WrongCluster: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
-  UnknownIncarnation: { outcome: 'definite', details: { node: 'number', state: 'string?' } },
-  NodeIdCollision: { outcome: 'definite', details: { node: 'number' } },
-  Unauthorized: { outcome: 'definite', details: { reason: 'string', awaits: 'string?', revoked: 'string?' } },
-  StaleEpoch: { outcome: 'definite', details: { current: 'number', received: 'number' } },
-  JoinNoSeeds: { outcome: 'definite', details: {} },
-  JoinExhausted: { outcome: 'definite', details: { attempts: 'number' } },
-  JoinRejected: { outcome: 'definite', details: { by: 'string', reason: 'string' } },
-  UnexpectedResponse: { outcome: 'unknown', details: { from: 'string' } },
-  NotReady: { outcome: 'definite', details: { reason: 'string' } },
-  InvalidConfig: { outcome: 'definite', details: { key: 'string', reason: 'string', nearest: 'string?' } },
-  InvalidArgument: { outcome: 'definite', details: { argument: 'string', reason: 'string' } },
-  LimitExceeded: { outcome: 'definite', details: { limit: 'string', maximum: 'number', actual: 'number' } },
-  MalformedFrame: { outcome: 'definite', details: { reason: 'string' } },
-  Unreachable: { outcome: 'definite', details: { address: 'string' } },
-  ConnectionClosed: { outcome: 'unknown', details: { address: 'string' } },
-  AddressInUse: { outcome: 'definite', details: { address: 'string' } },
-  Timeout: { outcome: 'unknown', details: { operation: 'string', ms: 'number' } },
-  Aborted: { outcome: 'unknown', details: {} },
-  Shutdown: { outcome: 'unknown', details: {} },
-  Compacted: { outcome: 'definite', details: { revision: 'number', compactRevision: 'number' } },
-  FutureRevision: { outcome: 'definite', details: { revision: 'number', currentRevision: 'number' } },
-  TxnSpansVShards: { outcome: 'definite', details: { first: 'number', second: 'number' } },
-  Conflict: { outcome: 'definite', details: { key: 'string', attempts: 'number' } },
-  InvalidValue: { outcome: 'definite', details: { key: 'string', path: 'string', reason: 'string' } },
-  CursorInvalid: { outcome: 'definite', details: { reason: 'string' } },
-  Internal: { outcome: 'unknown', details: { reason: 'string' } },
+export const ERROR_SHAPES: { readonly [C in ErrorCode]: readonly [Outcome, DetailKinds<C>] } = {
+  NotLeader: ['definite', { group: 'number', leader: 'number?', address: 'string?' }],
+  WrongOwner: ['definite', { vshard: 'number', hint: 'number?' }],
+  VShardNotMapped: ['definite', { vshard: 'number' }],
+  GroupNotFound: ['definite', { group: 'number' }],
+  GroupStopped: ['unknown', { group: 'number', reason: 'string' }],
+  ProposalDropped: ['definite', { group: 'number', reason: 'string' }],
+  ProposalOutcomeUnknown: ['unknown', { group: 'number', index: 'number?' }],
+  ConfChangeInProgress: ['definite', { group: 'number' }],
+  ConfChangeInvalid: ['definite', { group: 'number', reason: 'string' }],
+  UnsafeMembershipChange: [
+    'definite',
+    { node: 'number', group: 'number', voters: 'number', required: 'number', heldBackBy: 'number?' },
+  ],
+  QuorumLost: ['unknown', { group: 'number', reachable: 'number', voters: 'number' }],
+  Overloaded: ['definite', { resource: 'string', limit: 'number', retryAfterMs: 'number?' }],
+  SessionExpired: ['unknown', { session: 'string' }],
+  LeaseExpired: ['definite', { lease: 'number' }],
+  KeyspaceDropped: ['definite', { keyspace: 'number' }],
+  PermissionDenied: ['definite', { action: 'string', grant: 'string?' }],
+  StorageFailed: ['unknown', { operation: 'string', path: 'string?' }],
+  StorageCorrupt: ['definite', { path: 'string', offset: 'number', reason: 'string' }],
+  StorageLocked: ['definite', { path: 'string' }],
+  StorageFull: ['definite', { path: 'string?' }],
+  QuotaExceeded: ['definite', { quota: 'string', used: 'number', limit: 'number', node: 'number?' }],
+  IncompatibleVersion: ['definite', { ours: 'string', theirs: 'string' }],
+  WrongCluster: ['definite', { ours: 'string', theirs: 'string' }],
+  UnknownIncarnation: ['definite', { node: 'number', state: 'string?' }],
+  NodeIdCollision: ['definite', { node: 'number' }],
+  Unauthorized: ['definite', { reason: 'string', awaits: 'string?', revoked: 'string?' }],
+  StaleEpoch: ['definite', { current: 'number', received: 'number' }],
+  JoinNoSeeds: ['definite', {}],
+  JoinExhausted: ['definite', { attempts: 'number' }],
+  JoinRejected: ['definite', { by: 'string', reason: 'string' }],
+  UnexpectedResponse: ['unknown', { from: 'string' }],
+  NotReady: ['definite', { reason: 'string' }],
+  InvalidConfig: ['definite', { key: 'string', reason: 'string', nearest: 'string?' }],
+  InvalidArgument: ['definite', { argument: 'string', reason: 'string' }],
+  LimitExceeded: ['definite', { limit: 'string', maximum: 'number', actual: 'number' }],
+  MalformedFrame: ['definite', { reason: 'string' }],
+  Unreachable: ['definite', { address: 'string' }],
+  ConnectionClosed: ['unknown', { address: 'string' }],
+  AddressInUse: ['definite', { address: 'string' }],
+  Timeout: ['unknown', { operation: 'string', ms: 'number' }],
+  Aborted: ['unknown', {}],
+  Shutdown: ['unknown', {}],
+  Compacted: ['definite', { revision: 'number', compactRevision: 'number' }],
+  FutureRevision: ['definite', { revision: 'number', currentRevision: 'number' }],
+  TxnSpansVShards: ['definite', { first: 'number', second: 'number' }],
+  Conflict: ['definite', { key: 'string', attempts: 'number' }],
+  InvalidValue: ['definite', { key: 'string', path: 'string', reason: 'string' }],
+  CursorInvalid: ['definite', { reason: 'string' }],
+  Internal: ['unknown', { reason: 'string' }],
 };
 
 /** Whether `text` is an error code of this version. */

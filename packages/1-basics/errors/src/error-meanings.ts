@@ -1,7 +1,10 @@
-import { ERROR_SHAPES, type ErrorCode, type ErrorShape, isErrorCode } from './error-codes.js';
+import { type DetailKinds, ERROR_SHAPES, type ErrorCode, isErrorCode, type Outcome } from './error-codes.js';
 
 /** The description of an error code. */
-export interface ErrorCodeInfo<C extends ErrorCode = ErrorCode> extends ErrorShape<C> {
+export interface ErrorCodeInfo<C extends ErrorCode = ErrorCode> {
+  /** The default outcome of an error with this code. */
+  readonly outcome: Outcome;
+  readonly details: DetailKinds<C>;
   /** One line for docs and listings. */
   readonly meaning: string;
 }
@@ -64,6 +67,9 @@ export const ERROR_CODES: { readonly [C in ErrorCode]: ErrorCodeInfo<C> } = /* @
 
 function withMeanings(): typeof ERROR_CODES {
   const codes = Object.keys(ERROR_SHAPES).filter(isErrorCode);
-  const entries = codes.map((code) => [code, { meaning: MEANINGS[code], ...ERROR_SHAPES[code] }]);
+  const entries = codes.map((code) => {
+    const [outcome, details] = ERROR_SHAPES[code];
+    return [code, { meaning: MEANINGS[code], outcome, details }];
+  });
   return Object.fromEntries(entries) as typeof ERROR_CODES;
 }

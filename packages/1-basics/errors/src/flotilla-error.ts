@@ -28,7 +28,8 @@ export class FlotillaError<C extends ErrorCode = ErrorCode> extends Error {
     super(`${code}: ${options.message}`, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.details = options.details;
-    this.outcome = options.outcome ?? ERROR_SHAPES[code].outcome;
+    const [usualOutcome] = ERROR_SHAPES[code];
+    this.outcome = options.outcome ?? usualOutcome;
   }
 }
 

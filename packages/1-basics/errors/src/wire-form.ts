@@ -52,7 +52,7 @@ export function encodeError(error: unknown, bytesMax: number = ENCODED_ERROR_BYT
 /** Cuts the texts of the error to their limits divided by `divisor`: JSON can take six bytes for one character. */
 function wireError(error: FlotillaError, divisor: number): WireError {
   const details: Record<string, string | number> = {};
-  const kinds: Readonly<Record<string, DetailKind>> = ERROR_SHAPES[error.code].details;
+  const kinds = detailKindsOf(error.code);
   const given = error.details as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(kinds)) {
     const value = given[key];
@@ -141,7 +141,7 @@ function checkedDetails<C extends ErrorCode>(
   code: C,
   given: Readonly<Record<string, unknown>>,
 ): ErrorDetails[C] | undefined {
-  const kinds: Readonly<Record<string, DetailKind>> = ERROR_SHAPES[code].details;
+  const kinds = detailKindsOf(code);
   const details: Record<string, string | number> = {};
   for (const [key, kind] of Object.entries(kinds)) {
     const value = Object.hasOwn(given, key) ? given[key] : undefined;
@@ -190,4 +190,8 @@ export function withOutcome(failure: unknown, outcome: Outcome): FlotillaError {
     outcome,
     cause: error.cause,
   });
+}
+
+function detailKindsOf(code: ErrorCode): Readonly<Record<string, DetailKind>> {
+  return ERROR_SHAPES[code][1];
 }

@@ -2,7 +2,7 @@ import { unreachable } from '@flotilla/errors/internal';
 import { expect, test, vi } from 'vitest';
 import { type KeyValuePair, lazyStore, type LiveSnapshot, type LiveStore } from '../src/index.js';
 import { sharedStore } from '../src/live/shared-store.js';
-import { clientProcess, loopOver, outcomeOf, start } from './lock-cluster.js';
+import { clientProcess, loopOver, start } from './lock-cluster.js';
 
 type Pairs = ReadonlyMap<string, KeyValuePair>;
 
@@ -69,7 +69,7 @@ test('a loop over snapshots goes on through an outage, and ends with its signal 
   const db = await cluster.connect();
   const [store, stop] = [db.follow({ prefix: '' }), new AbortController()];
   const loops = [store.snapshots({ signal: stop.signal }), store.snapshots(), lazyStore(() => store).snapshots()];
-  const seen = loops.map((loop) => outcomeOf(Array.fromAsync(loop, shown)));
+  const seen = loops.map((loop) => loopOver(loop, shown));
   await cluster.virtual.advance(1_000);
   stop.abort();
   for (const node of cluster.all) node.crash('none');
@@ -79,8 +79,12 @@ test('a loop over snapshots goes on through an outage, and ends with its signal 
   await cluster.virtual.advance(15_000);
   await cluster.settle(db.close());
   await cluster.virtual.advance(1);
-  expect(seen.map(({ value }) => value?.at(-1))).toEqual([' connected', 'a offline', 'a offline']);
-  expect(seen[1]?.value).toEqual(expect.arrayContaining([' offline', 'a connected']));
+  expect(seen.map((loop) => [loop.seen.at(-1), loop.end.state])).toEqual([
+    [' connected', 'resolved'],
+    ['a offline', 'resolved'],
+    ['a offline', 'resolved'],
+  ]);
+  expect(seen[1]?.seen).toEqual(expect.arrayContaining([' offline', 'a connected']));
 });
 
 test('a store watches from its first subscriber to its last, and starts again', async () => {

@@ -11,6 +11,7 @@ import {
 } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
 import { closeInOrder } from '../close-in-order.js';
 import type { MemberNotes } from '../lifecycle/member-notes.js';
@@ -66,7 +67,7 @@ export class GroupNode extends RaftNode implements GroupServer {
         logger.warn(name, fields);
       },
       // Outside of the loop's turn, after which the list of members has the change.
-      confChangeApplied: () => queueMicrotask(() => this.#noteMembers()),
+      confChangeApplied: () => microtask(() => this.#noteMembers()),
       filesSetAside: (group, path) => logger.warn('group.files_kept', { group, path }),
       commandsSlowed: (group) => logger.warn('snapshot.commands_slowed', { group }),
     });

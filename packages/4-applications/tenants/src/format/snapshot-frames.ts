@@ -1,17 +1,7 @@
 // The snapshot of a group with tenants: its files piece by piece, and then its store. Each frame follows its length.
 // A group without tenants has the snapshot of a plain store, which members that keep no files can restore too.
 import { ByteReader, ByteWriter, equals } from '@flotilla/bytes';
-import {
-  type Codec,
-  decode,
-  list,
-  patchU32,
-  rest,
-  union,
-  utf8,
-  varint,
-  withoutZeroRuns,
-} from '@flotilla/bytes/internal';
+import { type Codec, decode, list, rest, union, utf8, varint, withoutZeroRuns } from '@flotilla/bytes/internal';
 import { ChunkReader } from '@flotilla/cluster/internal';
 import { malformed, malformedFrame } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, QUALIFIED_KEY } from '@flotilla/protocol/internal';
@@ -67,7 +57,7 @@ export async function* encodeFrames(
     const start = writer.length;
     writer.u32(0);
     FRAME.write(writer, frame);
-    patchU32(writer, start, writer.length - start - LENGTH_BYTES);
+    writer.patchU32(start, writer.length - start - LENGTH_BYTES);
     if (writer.length >= CHUNK_BYTES) yield writer.take();
   }
   if (writer.length > 0) yield writer.take();

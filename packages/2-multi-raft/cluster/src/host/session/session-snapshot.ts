@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { type Codec, convert, decode, encode, flag, list, patchU32, struct, varint } from '@flotilla/bytes/internal';
+import { type Codec, convert, decode, encode, flag, list, struct, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, incompatibleVersion, invariant, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { ChunkReader } from '../async/chunk-reader.js';
@@ -111,7 +111,7 @@ function* writeSessions(
       writer.varint(sequence);
       writer.bytes(result);
     }
-    patchU32(writer, start, writer.length - start - PREFIX_BYTES);
+    writer.patchU32(start, writer.length - start - PREFIX_BYTES);
   }
   yield writer.take();
 }

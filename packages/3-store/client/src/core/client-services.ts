@@ -10,6 +10,7 @@ import { Caller } from '../data/call.js';
 import type { Principal } from '../data/principal.js';
 import { NamedCalls } from '../keyspace/named-calls.js';
 import type { RequestEngine } from '../request/request-engine.js';
+import { sendOnce } from '../request/send-once.js';
 import { KeyWatch } from '../watch/key-watch.js';
 import type { WatchOptions } from '../watch/watch-api.js';
 
@@ -43,8 +44,13 @@ export class ClientServices {
 
   constructor(parts: ClientParts, principal?: Principal, named?: NamedCalls) {
     const { engine, runtime, settings } = (this.parts = parts);
-    const coordination = (): Coordination => this.coordination;
-    this.caller = new Caller({ engine, runtime, timeoutMs: settings.requestTimeoutMs, principal, coordination });
+    this.caller = new Caller({
+      engine,
+      runtime,
+      timeoutMs: settings.requestTimeoutMs,
+      principal,
+      sendOnce: (...request) => sendOnce(this.coordination, ...request),
+    });
     this.#principal = principal;
     this.#named = named;
   }

@@ -10,7 +10,6 @@ import {
 } from '@flotilla/protocol/internal';
 import { copyOf } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { Coordination } from '../coordination.js';
 import type { Lock } from '../lock/lock.js';
 import {
   type AnswerKind,
@@ -20,7 +19,6 @@ import {
   type SharedSession,
 } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
-import { sendOnce } from '../request/send-once.js';
 import type { CallOptions, WriteOptions } from './requests.js';
 import { ON_UNKNOWN } from './resend.js';
 import type { Destination } from './destination.js';
@@ -40,7 +38,7 @@ interface CallerParts {
   readonly principal: Principal | undefined;
   readonly deadline?: number;
   readonly lock?: Lock;
-  readonly coordination: () => Coordination;
+  readonly sendOnce: (name: string, body: Uint8Array, options: CallOptions) => Promise<Uint8Array>;
 }
 
 type CommandOf<K extends AnswerKind> = Command & { readonly operation: { readonly kind: K } };
@@ -97,7 +95,8 @@ export class Caller {
     if (idempotencyKey !== undefined) {
       if (lock !== undefined) throw badArgument('lock', 'be left out if idempotencyKey is given', lock);
       const body = encodeKeyedWrite({ idempotencyKey, isUpdate: operation === 'update', command: copy });
-      return sendOnce(this.#parts.coordination(), operation, body, options as WriteOptions)
+      return this.#parts
+        .sendOnce(operation, body, options as WriteOptions)
         .then(decodeKeyedAnswer)
         .then(({ answer, revision, group }) => read(answer as AnswerOf<K>, revision, group, 0));
     }

@@ -38,9 +38,9 @@ export const effects = {
         if (retry !== false)
           await this.instance.setActivity(`Attempt ${this.attempt} has failed: ${message} Trying again…`);
         // The chat may have outgrown the model's context, so the older half of its turns is left out.
-        const questions = messages.filter(({ role }) => role === 'user');
+        const questions = messages.flatMap(({ role }, index) => (role === 'user' ? [index] : []));
         if (name !== 'Refusal' || questions.length < 2) throw error;
-        messages = messages.slice(messages.indexOf(questions[Math.floor(questions.length / 2)]!));
+        messages = messages.slice(questions[Math.floor(questions.length / 2)]);
       }
     }
   },

@@ -130,7 +130,7 @@ describe.skipIf(findChromium() === undefined).for(['node', 'deno'] as const)('on
     await ada.getByLabel('Document').dispatchEvent('compositionstart');
     await rooms.client.machine('document').remove('lobby');
     await write(ada, '!');
-    await ada.getByText('Loading…').waitFor();
+    await ada.getByText('Loading…').or(ada.locator('#unsaved:visible')).first().waitFor();
     await ada.getByLabel('Document').dispatchEvent('compositionend');
     await expectText([ada], '');
     expect(await ada.locator('#unsaved pre').textContent()).toBe('offline!');

@@ -10,7 +10,7 @@ import { storable } from './storable.ts';
 import { toolsFor } from './tools.ts';
 
 const SILENCE_MS_MAX = 120_000;
-/** With these, a service refuses what a request says. Some services also use 400 for a wrong key or an empty account. */
+/** With these, a service refuses the content of a request. Some services also use 400 for a key or for credit. */
 const REFUSING_STATUSES = [400, 413, 422];
 const RETRY_AFTER_MS_MAX = 120_000;
 const ANSWER_LENGTH_MAX = 100_000;

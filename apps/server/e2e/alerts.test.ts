@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { repository, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
-import { SEVERITIES } from '../../../packages/4-applications/node/src/health/problem.js';
+import { SEVERITIES } from '../../../packages/4-applications/node/src/health/problem-kinds.js';
 
 /** A test of promtool: after 70 minutes of these series, one alert fires for each of these kinds. */
 const caseOf = (series: readonly (readonly [series: string, values: string])[], kinds: readonly string[]) => ({

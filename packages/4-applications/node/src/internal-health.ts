@@ -12,7 +12,8 @@ export {
   withoutRemoved,
 } from './health/known-nodes.js';
 export { releaseOf } from './health/node-problems.js';
-export { groupList, numberRanges, type Problem, type ProblemKind, timeText } from './health/problem.js';
+export { groupList, numberRanges, type Problem, timeText } from './health/problem.js';
+export type { ProblemKind } from './health/problem-kinds.js';
 export { type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';
 export { endangeredGroups, groupsLeftWithoutRelease } from './health/stop-check.js';
 export { type BackupStanding, backupStanding } from './health/backup-problems.js';

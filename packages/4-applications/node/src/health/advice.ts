@@ -1,4 +1,4 @@
-import type { ProblemKind } from './problem.js';
+import type { ProblemKind } from './problem-kinds.js';
 
 const FINISH_DEPLOY = 'Finish the deploy, or roll it back, so that all members run the same code.';
 

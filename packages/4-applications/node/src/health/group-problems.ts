@@ -2,7 +2,8 @@ import type { GroupSummary, NodeReport } from '@flotilla/client';
 import { METADATA_GROUP, METADATA_VOTERS_MAX } from '@flotilla/routing/internal';
 import { ADVICE } from './advice.js';
 import { latestReport } from './known-nodes.js';
-import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
+import { groupList, type Problem, problem } from './problem.js';
+import type { ProblemKind } from './problem-kinds.js';
 import { hasJustStarted, unheardPeers } from './unheard-peers.js';
 
 /** A recovery beside them would make a second cluster. */

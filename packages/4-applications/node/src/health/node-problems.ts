@@ -6,7 +6,8 @@ import type { CertificateStatus } from '../certificates/certificate-reloader.js'
 import type { MemoryStatus } from '../server/data-memory.js';
 import type { DiskStatus } from '../server/folder-watch.js';
 import { currentNodes, latestReport, reportsOf } from './known-nodes.js';
-import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
+import { groupList, type Problem, problem } from './problem.js';
+import type { ProblemKind } from './problem-kinds.js';
 import { connectingProblems, unheardPeers } from './unheard-peers.js';
 
 const DAY_SECONDS = 86_400;

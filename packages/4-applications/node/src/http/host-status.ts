@@ -3,7 +3,7 @@ import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { backupStanding } from '../health/backup-problems.js';
 import { type ClusterHealth, failures } from '../health/cluster-health.js';
-import { SEVERITIES } from '../health/problem.js';
+import { SEVERITIES } from '../health/problem-kinds.js';
 import type { HostStatus } from '../server/open-node.js';
 
 /** A server's own view, which needs no leader. */

@@ -138,6 +138,7 @@ test('a full disk is not a bad migration, and followed queries go on once there 
   );
   for (const call of [() => of('old').count(), () => of('old').add(2)])
     await expect(call()).rejects.toMatchObject(noSpace);
+  expect(await reports()).toMatchObject([{ failedCount: 0, waitingForSpace: 1 }]);
   rmSync(`${disk.path}/50`);
   expect(await firstCounts).toEqual([1, 0]);
 });

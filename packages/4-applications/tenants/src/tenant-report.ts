@@ -65,7 +65,8 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     led.reduce((sum, replica) => names.reduce((inner, name) => inner + of(replica, name), sum), 0);
   const reasons = (failures: readonly { key: string; message: string }[]): TenantsReport['failed'] =>
     failures.slice(0, REPORTED_MAX).map(({ key, message }) => ({ key: publicKeyOf(key), reason: message }));
-  const failed = served.flatMap(({ operations }) => operations.failedMigrations.current());
+  const unmigratable = served.flatMap(({ operations }) => operations.failedMigrations.current());
+  const failed = unmigratable.filter(({ lacksSpace }) => lacksSpace !== true);
   const damaged = mending.failures.filter(([key]) => names.includes(databaseOf(key)));
   const now = member.runtime.now();
   const slow = served.flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
@@ -83,6 +84,7 @@ function reportOf(tenants: MemberTenants, names: readonly string[]): TenantsRepo
     ),
     failedCount: failed.length,
     failed: reasons(failed),
+    ...(failed.length < unmigratable.length && { waitingForSpace: unmigratable.length - failed.length }),
     damagedCount: damaged.length,
     damaged: reasons(damaged.map(([key, { message }]) => ({ key, message }))),
     isDiskLow: space.isLow,

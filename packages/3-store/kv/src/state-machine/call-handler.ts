@@ -159,6 +159,8 @@ export interface TenantsReport extends DeploysReport {
   /** Those for which a migration has failed on this member. */
   readonly failedCount: number;
   readonly failed: readonly { readonly key: string | null; readonly reason: string }[];
+  /** How many tenants cannot be migrated, since a disk is too full. */
+  readonly waitingForSpace?: number;
   /** Its copies that are damaged, and for which it has found no good one. */
   readonly damagedCount: number;
   readonly damaged: readonly { readonly key: string | null; readonly reason: string }[];

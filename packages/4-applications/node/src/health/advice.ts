@@ -27,6 +27,8 @@ export const ADVICE: Readonly<Record<ProblemKind, string>> = {
   too_few_replicas: 'New replicas are made by themselves if servers have room. Otherwise add a server.',
   tenant_damaged: 'Bring back a server that has a good copy, or restore the tenant from a backup.',
   tenant_migration_failed: 'Mend the migration, or the rows that it fails on, and deploy again.',
+  tenant_lacks_space:
+    'Free space on the fullest disk, or enlarge it. Each migration then runs at the next call of its tenant.',
   release_refused: 'Mend what the check has refused and deploy again, or start the member with the former release.',
   single_server: 'Add servers, so that the data survives the loss of one. Until then, take backups.',
   endpoint: 'Start the server at that address, or take the address out of the endpoints.',

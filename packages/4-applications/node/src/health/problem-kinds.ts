@@ -21,6 +21,7 @@ export const SEVERITIES = {
   too_few_replicas: 'degraded',
   tenant_damaged: 'degraded',
   tenant_migration_failed: 'degraded',
+  tenant_lacks_space: 'degraded',
   release_refused: 'degraded',
   single_server: 'warning',
   endpoint: 'warning',

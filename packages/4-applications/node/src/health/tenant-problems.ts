@@ -90,7 +90,7 @@ function ofWholeCluster(all: readonly MemberTenantsReport[]): Problem[] {
 
 function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => string): Problem[] {
   return databasesIn(reports).flatMap(
-    ({ node, database, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow }) => {
+    ({ node, database, damaged: [damaged], damagedCount, failed: [failed], failedCount, waitingForSpace, slow }) => {
       const [name, where] = [nameOf(node), { nodes: [node] }];
       const of = database === DEFAULT_MACHINE ? '' : ` of ${shown(database)}`;
       return [
@@ -103,6 +103,15 @@ function ofDatabases(reports: readonly NodeReport[], nameOf: (node: number) => s
               problem(
                 'tenant_migration_failed',
                 `${name} cannot migrate ${tenants(failedCount)}${of}: ${failed.reason}`,
+                where,
+              ),
+            ]),
+        ...(waitingForSpace === undefined
+          ? []
+          : [
+              problem(
+                'tenant_lacks_space',
+                `${name} cannot migrate ${tenants(waitingForSpace)}${of}, since a disk is too full`,
                 where,
               ),
             ]),

@@ -38,6 +38,7 @@ const TENANTS: Permitted<TenantsReport> = {
   bytes: true,
   unmigrated: true,
   failedCount: true,
+  waitingForSpace: true,
   damagedCount: true,
   mended: true,
   setsTimers: true,

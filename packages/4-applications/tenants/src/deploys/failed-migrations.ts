@@ -17,6 +17,8 @@ type Attempt = Pick<SavedFailure, 'version' | 'schema'>;
 
 interface Failure extends SavedFailure {
   readonly group: number;
+  /** A disk was too full, so the migration itself may be right. Such a failure is not saved. */
+  readonly lacksSpace?: boolean;
   /** Undefined if it has happened before this member started. */
   readonly recent: { readonly error: FlotillaError; readonly retryAt: number } | undefined;
   /** When it was last known to matter. */
@@ -41,7 +43,8 @@ export class FailedMigrations {
     const now = this.#member.runtime.now();
     const recent = { error, retryAt: now + Math.max(PAUSE.leastMs, PAUSE.perAttempt * (now - begunAt)) };
     this.#failures.delete(key);
-    this.#failures.set(key, { ...attempt, group, key, message: error.message, recent, seenAt: now });
+    const lacksSpace = error.code === 'QuotaExceeded';
+    this.#failures.set(key, { ...attempt, group, key, message: error.message, lacksSpace, recent, seenAt: now });
     this.#unsavedGroups.add(group);
     if (this.#failures.size > FAILURES_MAX) this.#forget(this.#failures.values().next().value as Failure);
   }
@@ -54,7 +57,7 @@ export class FailedMigrations {
   }
 
   /** Those that still fail as far as is known. */
-  current(): SavedFailure[] {
+  current(): Pick<Failure, 'key' | 'message' | 'lacksSpace'>[] {
     this.#load();
     const now = this.#member.runtime.now();
     const current = [];
@@ -71,7 +74,8 @@ export class FailedMigrations {
     const { disk, replicas } = this.#member;
     this.current();
     if (this.#unsavedGroups.size === 0) return;
-    const byGroup = Map.groupBy(this.#failures.values(), ({ group }) => group);
+    const lasting = [...this.#failures.values()].filter(({ lacksSpace }) => lacksSpace !== true);
+    const byGroup = Map.groupBy(lasting, ({ group }) => group);
     for (const group of this.#unsavedGroups) {
       const replica = replicas.find(group);
       if (replica !== undefined)

@@ -105,7 +105,7 @@ function Keys({ member }: { readonly member: Member }): VNode {
     return pair === undefined ? 'the copy has no such key' : `the copy says: ${pair.text()}`;
   };
   return (
-    <section class="keys" aria-label="Keys">
+    <section class="card" aria-label="Keys">
       <h2>Keys</h2>
       <form
         onSubmit={(event) => {
@@ -113,8 +113,12 @@ function Keys({ member }: { readonly member: Member }): VNode {
           if (!save.pending) say(put());
         }}
       >
-        <input aria-label="Key" value={key} onInput={(event) => setKey(event.currentTarget.value)} />
-        <input aria-label="Value" value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+        <label>
+          Key <input value={key} onInput={(event) => setKey(event.currentTarget.value)} />
+        </label>
+        <label>
+          Value <input value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+        </label>
         <button type="submit" onClick={submitOnFirstClick}>
           Put into the cluster
         </button>

@@ -114,7 +114,8 @@ test('a store goes on through a new leader, a split and an outage, and says when
     const stores = ['a', 'b', 'c', 'd'].map((key) => ({ key, store: lists.follow(key, { query: 'count' }) }));
     for (const { store } of stores) store.subscribe(() => undefined);
     const expectAll = (value: number, connected: boolean): void => {
-      for (const { store } of stores) expect(store.getSnapshot()).toEqual({ value, connected, error: undefined });
+      const expected = { value, connected, error: undefined, heardAtMs: expect.any(Number) };
+      for (const { store } of stores) expect(store.getSnapshot()).toEqual(expected);
     };
     const disturbances = [
       () => lead('n2'),

@@ -46,6 +46,16 @@ export class Heap<T extends { slot: number }> {
     return this.#heap.filter(matches);
   }
 
+  /** The queued items in order. Taking k of them costs O(k log k). Valid until the heap changes. */
+  *ascending(): Generator<T, void, undefined> {
+    const candidates = new Heap<{ readonly item: T; slot: number }>((a, b) => this.#before(a.item, b.item));
+    for (let item = this.peek(); item !== undefined; item = candidates.pop()?.item) {
+      yield item;
+      const children = this.#heap.slice(2 * item.slot + 1, 2 * item.slot + 3);
+      for (const child of children) candidates.push({ item: child, slot: -1 });
+    }
+  }
+
   #up(start: number, item: T): void {
     const heap = this.#heap;
     let slot = start;

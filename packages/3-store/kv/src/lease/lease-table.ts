@@ -5,6 +5,7 @@ import {
   vshardOfLease,
 } from '@flotilla/protocol/internal';
 import type { SplitHistory } from '@flotilla/routing';
+import { Heap } from '@flotilla/runtime/internal';
 import { childWith } from '../split/ownership.js';
 import {
   ATTACHMENT_BYTES,
@@ -16,7 +17,6 @@ import {
   roundedTtl,
 } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
-import { BTree } from './sorted-btree.js';
 import { TimeOffsets } from './time-offsets.js';
 
 /** A lease in a snapshot. Its keys are derived from the versions that name it. */
@@ -37,7 +37,7 @@ export type LeavingLease = PinnedLease & Pick<Lease, 'keys' | 'mayBePostponed' |
 export class LeaseTable {
   readonly #leases = new Map<number | string, Lease>();
   readonly #orders = new Map<number, RenewalOrder>();
-  readonly #byDeadline = new BTree<Lease, undefined>(undefined, compareDeadlines);
+  readonly #byDeadline = new Heap<Lease>(endsBefore);
   /** The clock of the deadlines. */
   time: GroupTime = { loggedMs: 0 };
   /** Shared by the checkpoints since the last call of `noteApplied`. */
@@ -76,12 +76,12 @@ export class LeaseTable {
 
   /** The leases with a deadline, the earliest first. Valid until the table changes. */
   byDeadline(): IterableIterator<Lease> {
-    return this.#byDeadline.keys();
+    return this.#byDeadline.ascending();
   }
 
   /** The lease with the earliest deadline. */
   get firstToEnd(): Lease | undefined {
-    return this.#byDeadline.minKey();
+    return this.#byDeadline.peek();
   }
 
   /** The leases without a deadline, by their rounded time to live. Rounding limits the lists to a few thousand. */
@@ -163,12 +163,12 @@ export class LeaseTable {
   #list(lease: Lease, deadline: number): void {
     lease.deadline = deadline;
     if (deadline === NO_DEADLINE) this.order(lease.ttlMs).renew(lease);
-    else this.#byDeadline.set(lease, undefined);
+    else this.#byDeadline.push(lease);
   }
 
   #unschedule(lease: Lease): void {
     if (lease.deadline === NO_DEADLINE) this.order(lease.ttlMs).remove(lease);
-    else this.#byDeadline.delete(lease);
+    else this.#byDeadline.remove(lease);
   }
 
   /** Removes the leases of the vShards and keyspaces that leave, and returns them. */
@@ -242,8 +242,8 @@ function attachmentBytes(keys: Iterable<string> = []): number {
   return bytes;
 }
 
-function compareDeadlines(a: Lease, b: Lease): number {
-  return a.deadline - b.deadline || a.id - b.id || a.keyspace - b.keyspace;
+function endsBefore(a: Lease, b: Lease): boolean {
+  return (a.deadline - b.deadline || a.id - b.id || a.keyspace - b.keyspace) < 0;
 }
 
 /** Most leases are in the sharded keyspace, where the id alone is the map key. */

@@ -46,6 +46,8 @@ export class Lease {
   /** Neighbours in its `RenewalOrder`, while it has no deadline. */
   before: Lease | undefined;
   after: Lease | undefined;
+  /** Its place in the heap of deadlines, while it has one. */
+  slot: number = -1;
 
   constructor(keyspace: number, id: number, ttlMs: number, owner?: string) {
     this.owner = owner;

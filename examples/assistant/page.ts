@@ -91,11 +91,7 @@ function showChat({ user, email, servers, modelName }: Login): void {
     await checkLogin(AbortSignal.timeout(LOGIN_CHECK_MS_MAX));
     await (await chats()).of(user, options).ask(text);
   });
-  ask.subscribe(({ error, mayBeApplied }) => {
-    find('#problem').textContent = mayBeApplied
-      ? 'No reply came. Send it again: it is asked only once.'
-      : (error?.message ?? '');
-  });
+  ask.subscribe(({ problem }) => find('#problem').replaceChildren(problem));
   find('#stop').onclick = () => showingErrors(async () => (await chats()).of(user).stop(lastQuestion));
   find('#ask').onsubmit = async (event) => {
     event.preventDefault();

@@ -3,7 +3,6 @@ import { connect, type Keyspace, type KeyValuePair, submission } from 'flotilla/
 /** Behind the proxy, the page and the cluster share one address. Without it, the page uses `flotilla dev`. */
 const CLUSTER = location.protocol === 'https:' ? `wss://${location.host}/flotilla` : 'ws://127.0.0.1:7101';
 const DAY_MS = 86_400_000;
-const NO_ANSWER = 'No answer. Send it again: it will appear only once.';
 
 const form = find(document, 'form');
 const [history, link, status] = [find(document, 'fieldset'), find(document, 'small'), find(document, 'output')];
@@ -29,7 +28,7 @@ try {
   const send = submission(({ message }: { message: string }, once) =>
     room.put(`${me}/${once.idempotencyKey}`, message, { ...once, ttlMs: DAY_MS }),
   );
-  send.subscribe(({ pending, error, mayBeApplied }) => show(pending ? 'Sending…' : mayBeApplied ? NO_ANSWER : error));
+  send.subscribe(({ pending, problem }) => show(pending ? 'Sending…' : problem));
   form.onsubmit = send.submitForm;
   find(form, 'fieldset').disabled = false;
   find(form, 'input').focus();

@@ -1,7 +1,6 @@
 import { NO_KEY, replicate, submission } from 'flotilla/browser';
 import { type Item, list } from './list.ts';
 
-const NO_ANSWER = 'No answer. Add it again: it will appear only once.';
 const form = find(document, 'form');
 const rows = find(document, 'ul');
 const link = find(document, 'small');
@@ -9,7 +8,7 @@ const link = find(document, 'small');
 try {
   const tabs = await replicate({ machine: list, name: 'shared-list' });
   const add = submission(({ text }: { text: string }, once) => tabs.of(NO_KEY, once).add(text));
-  add.subscribe(({ error, mayBeApplied }) => show(mayBeApplied ? NO_ANSWER : error));
+  add.subscribe(({ problem }) => show(problem));
   form.onsubmit = add.submitForm;
   find(form, 'fieldset').disabled = false;
   find(form, 'input').focus();

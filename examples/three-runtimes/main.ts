@@ -9,7 +9,6 @@ const SILENT_MS = 3_000;
 /** With the braces, all notes are in one group, which numbers them in order. */
 const NOTES = '{notes}/';
 const NOTES_SHOWN = 12;
-const NO_ANSWER = 'No answer: a write needs two of the three servers. Write it again: it will appear only once.';
 const PROTOCOLS: Record<string, string> = { quic: 'QUIC', wt: 'WebTransport', ws: 'WebSocket' };
 
 const get = async <T>(path: string): Promise<T> =>
@@ -71,14 +70,8 @@ async function run(): Promise<never> {
     servers ??= await FlotillaClient.connect({ endpoints: settings.seeds, transports: [toServers(settings)] });
     return servers.put(NOTES + once.idempotencyKey, note, once);
   });
-  write.subscribe(({ pending, error, mayBeApplied, result }) =>
-    say(
-      pending
-        ? 'Writing…'
-        : mayBeApplied
-          ? NO_ANSWER
-          : (error ?? (result ? 'Stored by a majority of the servers.' : '')),
-    ),
+  write.subscribe(({ pending, problem, result }) =>
+    say(pending ? 'Writing…' : result ? 'Stored by a majority of the servers.' : problem),
   );
   form.onsubmit = write.submitForm;
   input.disabled = false;

@@ -24,10 +24,7 @@ for (const form of document.forms) {
       ? teams.of(key, once).add(text, due ? Date.parse(due) : undefined)
       : teams.of(key, once)[form.id as 'ask' | 'invite'](text),
   );
-  send.subscribe(({ pending, error, mayBeApplied }) => {
-    const problem = mayBeApplied ? 'No answer. Send it again: it will count only once.' : (error?.message ?? '');
-    show(`#${form.id} output`, pending ? 'Sending…' : problem);
-  });
+  send.subscribe(({ pending, problem }) => show(`#${form.id} output`, pending ? 'Sending…' : problem));
   form.onsubmit = send.submitForm;
 }
 
@@ -53,7 +50,9 @@ lazyStore(async () => {
   const age = heardAtMs ? `This list is from ${new Date(heardAtMs).toLocaleString()}. ` : '';
   show('#link', connected ? '' : age + (error?.message ?? 'Connecting…'));
 });
-teams.follow(key, { query: 'lastAnswer' }).subscribe(({ value }) => show('blockquote', value ?? ''));
+teams
+  .follow(key, { query: 'lastAnswer' })
+  .subscribe(({ value, error }) => show('blockquote', error?.message ?? value ?? ''));
 client
   .machine<typeof user>('user')
   .follow(subject, { query: 'teams' })

@@ -11,7 +11,7 @@ test('closing an issue again leaves a newer one alone, and each issue is on one 
   await harbour.close(1);
   for (let count = 1; count <= 101; count++) await harbour.add(`issue ${count}`);
   await harbour.close(1);
-  const first = await harbour.board(Number.MAX_SAFE_INTEGER);
+  const first = await harbour.board();
   const second = await harbour.board(first.issues.at(-1)!.id);
   expect([first.issues.length, first.hasMore]).toEqual([100, true]);
   expect(second).toMatchObject({ issues: [{ title: 'issue 1' }], hasMore: false });

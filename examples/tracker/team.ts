@@ -85,7 +85,7 @@ export const commands = {
 
 export const queries = {
   /** The newest issues whose ids are below `before`. */
-  board(db: Db, before: number) {
+  board(db: Db, before: number = Number.MAX_SAFE_INTEGER) {
     check(db);
     const newestFirst = orm(db).select().from(issues).where(lt(issues.id, before)).orderBy(desc(issues.id));
     const rows = newestFirst.limit(PAGE_ISSUES + 1).all();

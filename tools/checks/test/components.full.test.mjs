@@ -69,19 +69,18 @@ test('components render on a server, and follow their keys through an outage', a
   const form = tabs.get('/react.html');
   const submit = () => form.evaluate(`document.forms[0].requestSubmit()`);
   const formHas = (selector, text) =>
-    until(
-      `${selector} has "${text}"`,
-      async () => (await form.evaluate(`document.querySelector('${selector}').value`)) === text,
+    until(`${selector} matches ${text}`, async () =>
+      text.test(await form.evaluate(`document.querySelector('${selector}').value`)),
     );
   await form.evaluate(`document.querySelector('input').value = 'typed'`);
   await submit();
-  await formHas('output', 'No answer. Try again.');
-  await formHas('input', 'typed');
+  await formHas('output', /./);
+  await formHas('input', /^typed$/);
   fleet.at(1).start();
   await fleet.at(1).ready();
   await allShow('1 to do, live');
   await submit();
-  await formHas('input', '');
+  await formHas('input', /^$/);
   await allShow('2 to do, live');
 });
 

@@ -96,9 +96,9 @@ function Keys({ member }: { readonly member: Member }): VNode {
   );
   const put = async (): Promise<string> => {
     await save.submit({ key, value });
-    const { result, error, mayBeApplied } = save;
+    const { result, problem } = save;
     if (result !== undefined) return `written: revision ${result.revision} of group ${result.group}`;
-    return `${error?.message}${mayBeApplied ? '. Put it again: it is applied only once.' : ''}`;
+    return problem;
   };
   const get = async (): Promise<string> => {
     const pair = await (await member.copy()).get(key, { consistency: 'stale' });

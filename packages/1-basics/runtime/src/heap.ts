@@ -18,6 +18,10 @@ export class Heap<T extends { slot: number }> {
     return this.#heap[0];
   }
 
+  at(slot: number): T | undefined {
+    return this.#heap[slot];
+  }
+
   push(item: T): void {
     this.#heap.push(item);
     this.#up(this.#heap.length - 1, item);
@@ -39,21 +43,6 @@ export class Heap<T extends { slot: number }> {
     const parent = this.#heap[(slot - 1) >> 1];
     if (slot > 0 && parent !== undefined && this.#before(last, parent)) this.#up(slot, last);
     else this.#down(slot, last);
-  }
-
-  /** The queued items that match, in no particular order. */
-  filter(matches: (item: T) => boolean): T[] {
-    return this.#heap.filter(matches);
-  }
-
-  /** The queued items in order. Taking k of them costs O(k log k). Valid until the heap changes. */
-  *ascending(): Generator<T, void, undefined> {
-    const candidates = new Heap<{ readonly item: T; slot: number }>((a, b) => this.#before(a.item, b.item));
-    for (let item = this.peek(); item !== undefined; item = candidates.pop()?.item) {
-      yield item;
-      const children = this.#heap.slice(2 * item.slot + 1, 2 * item.slot + 3);
-      for (const child of children) candidates.push({ item: child, slot: -1 });
-    }
   }
 
   #up(start: number, item: T): void {
@@ -90,5 +79,21 @@ export class Heap<T extends { slot: number }> {
     }
     heap[slot] = item;
     item.slot = slot;
+  }
+}
+
+/**
+ * The items of a heap in order. Taking k of them costs O(k log k). Valid until the heap changes. As a method, this would
+ * be in every page's bundle.
+ */
+export function* ascending<T extends { slot: number }>(
+  heap: Heap<T>,
+  before: (a: T, b: T) => boolean,
+): Generator<T, void, undefined> {
+  const candidates = new Heap<{ readonly item: T; slot: number }>((a, b) => before(a.item, b.item));
+  for (let item = heap.peek(); item !== undefined; item = candidates.pop()?.item) {
+    yield item;
+    for (const child of [heap.at(2 * item.slot + 1), heap.at(2 * item.slot + 2)])
+      if (child !== undefined) candidates.push({ item: child, slot: -1 });
   }
 }

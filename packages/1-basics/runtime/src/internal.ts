@@ -3,7 +3,7 @@ export { type Backoff, backoffMs } from './backoff.js';
 export { BoundedCache } from './bounded-cache.js';
 export { DeadlineSweep } from './deadline-sweep.js';
 export { requireSupportedDeno } from './deno-version.js';
-export { Heap } from './heap.js';
+export { ascending, Heap } from './heap.js';
 export { type ProcessMemory, processMemory } from './host-memory.js';
 export { isClockStopped, microtask } from './real-timers.js';
 export { Prng } from './virtual/prng.js';

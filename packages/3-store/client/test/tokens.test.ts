@@ -303,6 +303,24 @@ test('a write that the cluster turns away costs no bytes', () =>
     await expect(db.put('k', '')).rejects.toThrow('writeBytesPerHour');
   }));
 
+test('a write with an idempotency key is refused as definitely as a plain one', () =>
+  withTokens(async (world) => {
+    const expiring = await world.connect(world.sign('ada', ALL, 1_000));
+    const tokenless = await world.connect(
+      vi
+        .fn()
+        .mockReturnValueOnce(world.sign('bob', ALL, 1_000))
+        .mockRejectedValue(new Error('offline')),
+    );
+    await world.pass(20_000);
+    for (const [db, code] of [
+      [expiring, 'Unauthorized'],
+      [tokenless, 'Timeout'],
+    ] as const)
+      for (const options of [{}, { idempotencyKey: 'k' }])
+        await expect(db.put('k', '', options)).rejects.toMatchObject({ code, outcome: 'definite' });
+  }));
+
 test('a watch goes on after the function has returned an expired token for a while', () =>
   withTokens(async (world) => {
     let token = world.sign('ada', ALL, 1_000);

@@ -1,4 +1,3 @@
-import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
 import { checked, CORDON_MS, FLAG, ID, IDS, optional, PINS, PUBLIC_KEY, type Shape } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
@@ -17,8 +16,6 @@ import type {
 import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
 
 type Ids = readonly number[];
-
-const group0 = (): number => METADATA_GROUP;
 
 const SWEEP: Shape<RebalanceReport> = {
   at: 'number',
@@ -99,7 +96,6 @@ export class AdminOperations {
     effect: 'once',
     args: { nodeId: optional(ID) },
     result: { nodeId: 'number', clusterId: 'text', seeds: 'list' },
-    decidedBy: group0,
     isSlow: true,
   };
 
@@ -108,7 +104,6 @@ export class AdminOperations {
     action: 'removing a member',
     effect: 'idempotent',
     args: { node: ID },
-    decidedBy: group0,
     isSlow: true,
     removes: ({ node }) => node,
   };
@@ -118,7 +113,6 @@ export class AdminOperations {
     action: 'replacing a member',
     effect: 'idempotent',
     args: { oldNode: ID, newNode: ID },
-    decidedBy: group0,
     isSlow: true,
     removes: ({ oldNode }) => oldNode,
   };
@@ -128,7 +122,6 @@ export class AdminOperations {
     action: 'keeping a member',
     effect: 'idempotent',
     args: { node: ID },
-    decidedBy: group0,
   };
 
   /** Keeps a server from leading. */
@@ -136,7 +129,6 @@ export class AdminOperations {
     action: 'cordoning a member',
     effect: 'idempotent',
     args: { node: ID },
-    decidedBy: group0,
   };
 
   /** Lets a server lead again. */
@@ -144,7 +136,6 @@ export class AdminOperations {
     action: 'uncordoning a member',
     effect: 'idempotent',
     args: { node: ID },
-    decidedBy: group0,
   };
 
   /** A cordon that ends by itself. */
@@ -152,7 +143,6 @@ export class AdminOperations {
     action: 'cordoning a member for a time',
     effect: 'idempotent',
     args: { node: ID, durationMs: CORDON_MS },
-    decidedBy: group0,
   };
 
   /** Pins and unpins keys or SPIFFE ids of a node. The pin of a key is its SHA-256 in lower-case hex. */
@@ -160,7 +150,6 @@ export class AdminOperations {
     action: 'changing keys on record',
     effect: 'idempotent',
     args: { node: ID, add: PINS, remove: PINS },
-    decidedBy: group0,
   };
 
   /** Token keys and revoked subjects, as the asked node knows them. */
@@ -175,7 +164,6 @@ export class AdminOperations {
     action: 'adding a token key',
     effect: 'idempotent',
     args: { publicKey: PUBLIC_KEY },
-    decidedBy: group0,
   };
 
   /** Refuses the tokens of a key. An unknown id changes nothing. */
@@ -183,7 +171,6 @@ export class AdminOperations {
     action: 'removing a token key',
     effect: 'idempotent',
     args: { id: checked(TOKEN_KEY_NAME) },
-    decidedBy: group0,
   };
 
   /** Refuses the tokens of a subject that were issued until now. */
@@ -191,7 +178,6 @@ export class AdminOperations {
     action: 'revoking a subject',
     effect: 'idempotent',
     args: { subject: checked(SUBJECT) },
-    decidedBy: group0,
   };
 
   /** The pins of the revoked keys of certificates, as the asked node knows them. */
@@ -206,7 +192,6 @@ export class AdminOperations {
     action: 'revoking certificates',
     effect: 'idempotent',
     args: { pins: PINS },
-    decidedBy: group0,
   };
 
   /** Has the writer of automatic backups take a point. Answered when that is stored. */
@@ -229,7 +214,6 @@ export class AdminOperations {
     action: 'transferring leadership',
     effect: 'idempotent',
     args: { group: ID, to: ID },
-    decidedBy: ({ group }) => group,
   };
 
   /** Runs a sweep of the rebalancer. Answered when the moves are decided. */
@@ -238,7 +222,6 @@ export class AdminOperations {
     effect: 'idempotent',
     options: { dryRun: FLAG },
     result: SWEEP,
-    decidedBy: group0,
   };
 
   /** The last sweeps of the rebalancer, oldest first. */
@@ -247,20 +230,17 @@ export class AdminOperations {
     role: 'read-only',
     effect: 'read',
     result: [SWEEP],
-    decidedBy: group0,
   };
 
   /** Keeps the rebalancer from starting moves and splits. */
   readonly pauseMoves: Operation<object, void> = {
     action: 'pausing moves',
     effect: 'idempotent',
-    decidedBy: group0,
   };
 
   readonly resumeMoves: Operation<object, void> = {
     action: 'resuming moves',
     effect: 'idempotent',
-    decidedBy: group0,
   };
 
   /** Removes deleted data from all disks. */
@@ -279,7 +259,6 @@ export class AdminOperations {
     args: { group: ID },
     options: { vshards: optional(IDS) },
     result: { child: 'number', vshards: 'list' },
-    decidedBy: group0,
     isSlow: true,
   };
 
@@ -289,7 +268,6 @@ export class AdminOperations {
     effect: 'idempotent',
     args: { keyspace: ID },
     result: { group: 'number' },
-    decidedBy: group0,
     isSlow: true,
   };
 
@@ -299,7 +277,6 @@ export class AdminOperations {
     effect: 'idempotent',
     args: { vshard: ID, node: ID },
     result: { group: 'number', voters: 'list' },
-    decidedBy: group0,
     isSlow: true,
   };
 
@@ -309,13 +286,12 @@ export class AdminOperations {
     effect: 'idempotent',
     args: { factor: ID },
     options: { wait: FLAG },
-    decidedBy: group0,
     isSlow: true,
   };
 
   /**
    * Repairs groups that lost their majority. Answered when they serve. A second attempt could take a restarting
-   * survivor for lost. It has no `decidedBy`, since it gives its own advice if group 0 has no quorum.
+   * survivor for lost.
    */
   readonly repair: Operation<
     object,

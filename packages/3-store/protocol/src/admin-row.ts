@@ -13,8 +13,6 @@ export interface Operation<Args, Result, Options = object> {
   readonly options?: Fields<Options>;
   /** Missing if there is no result. */
   readonly result?: Shape<Result>;
-  /** The group whose leader decides. A node that cannot reach a quorum of that group refuses with QuorumLost. */
-  readonly decidedBy?: (args: Args) => number;
   /** It may move data, so its default timeout is long. */
   readonly isSlow?: true;
   /** The node that it removes from the cluster. If that node was asked, the reply may be lost. */

@@ -1,5 +1,4 @@
 import { oneOf, TEXT } from '@flotilla/errors/internal';
-import { METADATA_GROUP } from '@flotilla/routing';
 import { checked, GROUPS_AT_MOMENT, ID, optional, upTo } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
 import type { PointAnswer } from './admin-reports.js';
@@ -60,7 +59,6 @@ export class ToolOperations {
     action: 'recording a backup',
     role: 'read-only',
     effect: 'idempotent',
-    decidedBy: () => METADATA_GROUP,
   };
 
   /** Has the asked member take a point. It refuses with NotReady if it does not become the writer at once. */

@@ -105,6 +105,17 @@ test('a visitor has only its grants, and keys of its own', async () => {
   expect(results).toEqual(['PermissionDenied', 'PermissionDenied', '1', '1', '2']);
 });
 
+test("a token's limit refuses a write with a key at once, and definitely", async () => {
+  const { privateKey, publicKey } = await createTokenKey();
+  await client.admin.tokens.addKey(publicKey);
+  const grants = [{ prefix: 'limited/', allow: ['write'] } as const];
+  const token = await signToken(privateKey, { runtime, subject: 'eve', grants, limits: { writeBytesPerHour: 1_500 } });
+  await using eve = await cluster.connect({ token });
+  const write = (idempotencyKey: string) => eve.put('limited/k', 'x'.repeat(1_000), { idempotencyKey });
+  await write('first');
+  await expect(write('second')).rejects.toMatchObject({ code: 'Overloaded', outcome: 'definite' });
+});
+
 test('a write with a key creates a keyspace that another client has dropped', async () => {
   await using other = await cluster.connect();
   await other.keyspace('dropped').put('k', '');

@@ -23,7 +23,8 @@ export class EventQueue extends Heap<VirtualEvent> {
 
   /** Removes all events of a source and returns them in order. */
   removeSource(source: number): VirtualEvent[] {
-    const removed = this.filter((event) => event.source === source).sort((a, b) => (before(a, b) ? -1 : 1));
+    const events = Array.from({ length: this.size }, (_, slot) => this.at(slot) as VirtualEvent);
+    const removed = events.filter((event) => event.source === source).sort((a, b) => (before(a, b) ? -1 : 1));
     for (const event of removed) this.remove(event);
     return removed;
   }

@@ -190,7 +190,7 @@ export class Updates {
   }
 
   /**
-   * Writes unless the key has changed. Either way, the result has the pair that is stored now.
+   * Writes unless the key has changed. Either way, the result has the pair that is stored now, if a value is given.
    *
    * @param given Undefined for a transaction that never succeeds, unless it repeats one
    */
@@ -210,7 +210,7 @@ export class Updates {
           { kind: 'put', key, value, options: lifetime },
           ...(options.idempotencyKey === undefined ? [] : [read]),
         ],
-        failure: [read],
+        failure: given ? [read] : [],
       });
       const to = keyDestination(keyspace, key);
       try {

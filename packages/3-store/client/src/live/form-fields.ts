@@ -20,7 +20,13 @@ export function fieldsOf(form: unknown): Record<string, unknown> {
   return Object.fromEntries(fields);
 }
 
-/** Resets a form, unless its user has changed a field since. A field that is disabled now counts as unchanged. */
-export function resetIfUnchanged(form: unknown, sent: Readonly<Record<string, unknown>>): void {
-  if ([...new FormData(form)].every(([name, value]) => sent[name] === value)) (form as { reset(): void }).reset();
+/** Whether a form still has these fields. A field that is disabled now counts as unchanged. */
+export function isUnchanged(form: unknown, fields: Readonly<Record<string, unknown>>): boolean {
+  return [...new FormData(form)].every(([name, value]) => fields[name] === value);
+}
+
+/** Resets a form, and returns the fields that it has then. */
+export function resetForm(form: unknown): Record<string, unknown> {
+  (form as { reset(): void }).reset();
+  return Object.fromEntries(new FormData(form));
 }

@@ -41,6 +41,22 @@ test('another input gets another key, also if the same object was edited', async
   expect(keys()).toEqual([0, 1]);
 });
 
+test('an input that may have been applied is refused once after another one, and is then new', async () => {
+  const { save, keys } = failingWith(UNKNOWN);
+  expect([await save.submit('on'), await save.submit('off'), await save.submit('on')]).toEqual([false, true, false]);
+  expect(save.error).toMatchObject({ code: 'SessionExpired', outcome: 'unknown' });
+  expect([await save.submit('on'), keys()]).toEqual([true, [0, 1, 2]]);
+});
+
+test('the text of a problem has the last error, also while an earlier call may have been applied', async () => {
+  const { save } = failingWith(REFUSED, UNKNOWN, REFUSED);
+  const problems: string[] = [];
+  for (let count = 0; count < 4; count++) await save.submit('a').then(() => problems.push(save.problem));
+  const advice = problems[1]?.replace(UNKNOWN.message, '');
+  expect(advice).not.toBe('');
+  expect(problems).toEqual([REFUSED.message, advice + UNKNOWN.message, advice + REFUSED.message, '']);
+});
+
 test('a second submit is ignored while one runs, and subscribers see each state', async () => {
   const { save, keys } = failingWith(UNKNOWN);
   const seen: unknown[] = [];

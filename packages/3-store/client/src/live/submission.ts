@@ -3,11 +3,15 @@ import { check, FlotillaError, FUNCTION, isError, isFlotillaError } from '@floti
 import { encodeValue, isThrownByCommand } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
-import { fieldsOf, type FormSubmitEvent, resetIfUnchanged } from './form-fields.js';
+import { fieldsOf, type FormSubmitEvent, isUnchanged, resetForm } from './form-fields.js';
 import { callIsolated } from './shared-store.js';
 
 /** The cluster knows a key for ten minutes. A repeat that begins later than this might arrive too late (ms). */
 const KEY_LIFETIME_MS = 540_000;
+/** The longest pause within a double click, by the defaults of Windows and macOS (ms). */
+const DOUBLE_CLICK_MS = 500;
+/** How many inputs with an unknown outcome are remembered beside the last one. */
+const ABANDONED_MAX = 100;
 
 /** The state of a submission at one moment. Each change makes a new snapshot. */
 export interface SubmissionSnapshot<Result> {
@@ -16,10 +20,12 @@ export interface SubmissionSnapshot<Result> {
   /** Why the last call failed. The next one clears it. */
   readonly error: Error | undefined;
   /**
-   * Whether the failed input may have been applied, and a repeat will find out. After nine minutes, a repeat no longer
-   * can. It fails with SessionExpired, and the next one is a new write.
+   * Whether the failed input may have been applied, and a repeat will find out. After nine minutes, or after another
+   * input, a repeat no longer can. It fails with SessionExpired, and the next one is a new write.
    */
   readonly mayBeApplied: boolean;
+  /** `error` and `mayBeApplied` as a text to show, in English. It is empty if the last call has not failed. */
+  readonly problem: string;
   /** What the last call returned, if it succeeded. */
   readonly result: Result | undefined;
 }
@@ -33,7 +39,7 @@ export interface Submission<Input, Result> extends SubmissionSnapshot<Result> {
   readonly submit: (input: Input) => Promise<boolean>;
   /**
    * A handler for a form's `submit` event. The input is an object with the form's named fields. After a success, it
-   * resets the form, unless a field has changed meanwhile.
+   * resets the form, unless a field has changed meanwhile. It ignores the second click of a double click.
    */
   readonly submitForm: Input extends Partial<Record<keyof Input, string>>
     ? (event: FormSubmitEvent) => Promise<boolean>
@@ -77,25 +83,38 @@ export function submissionOn<Input, Result>(
 ): Submission<Input, Result> {
   check('send', send, FUNCTION);
   const listeners = new Set<() => void>();
-  const idle = { pending: false, error: undefined, mayBeApplied: false, result: undefined };
+  const idle = { pending: false, error: undefined, mayBeApplied: false, problem: '', result: undefined };
   let snapshot: SubmissionSnapshot<Result> = Object.freeze(idle);
   let draft: Draft | undefined;
+  /** The inputs of earlier drafts that may have been applied, the newest first. */
+  let abandoned: Uint8Array[] = [];
+  let lastReset: { readonly fields: Record<string, unknown>; readonly atMs: number } | undefined;
 
   function publish(change: Partial<SubmissionSnapshot<Result>>): void {
-    snapshot = Object.freeze({ ...idle, ...change });
+    snapshot = Object.freeze({ ...idle, ...change, problem: problemOf(change) });
     for (const notify of Array.from(listeners)) if (listeners.has(notify)) notify();
+  }
+
+  /**
+   * An old key would skip a write that undoes a later input ("on", "off", "on"), and a new key might double a write.
+   * So only the person can decide about an abandoned input.
+   */
+  function takeDraft(encoded: Uint8Array): Draft {
+    const last = draft;
+    draft = undefined;
+    if (last !== undefined && equals(last.encoded, encoded) && runtime.wallClock() < last.untilMs) return last;
+    if (last?.mayBeApplied === true) abandoned = [last.encoded, ...abandoned].slice(0, ABANDONED_MAX);
+    const at = abandoned.findIndex((other) => equals(other, encoded));
+    if (at < 0) return newDraft(runtime, encoded);
+    abandoned.splice(at, 1);
+    throw tooLate();
   }
 
   async function attempt(inputOf: () => Input): Promise<Partial<SubmissionSnapshot<Result>>> {
     // A subscriber may disable the fields of a form, which then has no values.
     const input = inputOf();
     publish({ pending: true });
-    const [encoded, nowMs] = [encodeValue(input, 'input'), runtime.wallClock()];
-    const earlier = draft !== undefined && equals(draft.encoded, encoded) ? draft : undefined;
-    const isOver = earlier !== undefined && nowMs >= earlier.untilMs;
-    draft = undefined;
-    if (isOver && earlier.mayBeApplied) return { error: tooLate() };
-    const own = (isOver ? undefined : earlier) ?? newDraft(runtime, encoded);
+    const own = takeDraft(encodeValue(input, 'input'));
     try {
       return { result: await send(input, { idempotencyKey: own.idempotencyKey }) };
     } catch (thrown) {
@@ -117,9 +136,12 @@ export function submissionOn<Input, Result>(
   async function submitForm(event: FormSubmitEvent): Promise<boolean> {
     event.preventDefault();
     const { target: form } = event;
+    // A near cluster answers between the two clicks, and the second one would send the empty form.
+    if (lastReset && runtime.now() < lastReset.atMs + DOUBLE_CLICK_MS && isUnchanged(form, lastReset.fields))
+      return false;
     let sent = {};
     const hasSucceeded = await submit(() => (sent = fieldsOf(form)) as Input);
-    if (hasSucceeded) resetIfUnchanged(form, sent);
+    if (hasSucceeded && isUnchanged(form, sent)) lastReset = { fields: resetForm(form), atMs: runtime.now() };
     return hasSucceeded;
   }
 
@@ -142,6 +164,9 @@ export function submissionOn<Input, Result>(
     get mayBeApplied() {
       return snapshot.mayBeApplied;
     },
+    get problem() {
+      return snapshot.problem;
+    },
     get result() {
       return snapshot.result;
     },
@@ -151,6 +176,11 @@ export function submissionOn<Input, Result>(
 function newDraft(runtime: Runtime, encoded: Uint8Array): Draft {
   const idempotencyKey = toHex(runtime.randomBytes(16));
   return { encoded, idempotencyKey, untilMs: runtime.wallClock() + KEY_LIFETIME_MS, mayBeApplied: false };
+}
+
+function problemOf({ error, mayBeApplied }: Partial<SubmissionSnapshot<unknown>>): string {
+  const advice = mayBeApplied === true ? 'No answer came. Try again: it counts only once. ' : '';
+  return advice + (error?.message ?? '');
 }
 
 /** A command may throw any value. */
@@ -163,7 +193,7 @@ function errorOf(thrown: unknown): Error {
 function tooLate(): FlotillaError {
   return new FlotillaError('SessionExpired', {
     message:
-      'the first attempt may have been applied, and it is too long ago to find out. ' +
+      'an earlier attempt may have been applied, and it is too late to find out. ' +
       'Look whether it is there. If you submit it once more, it counts as new',
     details: { session: '' },
     outcome: 'unknown',

@@ -1,11 +1,17 @@
-import { type FlotillaError, isFlotillaError, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import {
+  type FlotillaError,
+  isFlotillaError,
+  type Outcome,
+  toFlotillaError,
+  withOutcome,
+} from '@flotilla/errors/internal';
 import { decodeReply } from '@flotilla/protocol/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
 import type { CallOptions } from '../data/requests.js';
 import { ON_UNKNOWN } from '../data/resend.js';
-import { failureKind } from './retry-rules.js';
+import { failureKind, limitWaitMs } from './retry-rules.js';
 
 /** The pause before the next attempt (ms). */
 const PAUSE_MS = 100;
@@ -24,21 +30,29 @@ export function sendOnce(
   const { runtime, settings, view, long } = parts;
   const { timeoutMs: ms = settings.requestTimeoutMs, signal } = options;
   let lastError: FlotillaError | undefined;
+  /** What the caller learns if the call ends now. */
+  let outcome: Outcome = 'definite';
   const attempts = async (ended: AbortSignal): Promise<Uint8Array> => {
-    for (let isRepeat = false; ; isRepeat = true) {
+    for (;;) {
+      const before = outcome;
+      outcome = 'unknown';
       try {
         return await view.askAny(body, decodeReply);
       } catch (thrown) {
-        const error = (lastError = toFlotillaError(thrown));
-        const isFinal = failureKind(error) === 'refused' || error.code === 'MalformedFrame' || long.closing.aborted;
-        if (isFinal) throw isRepeat || long.closing.aborted ? withOutcome(error, 'unknown') : error;
+        lastError = toFlotillaError(thrown);
       }
-      await delay(runtime, PAUSE_MS, ended);
+      // `askAny` is made for reads, so it calls a timeout definite.
+      if (lastError.outcome === 'definite' && lastError.code !== 'Timeout') outcome = before;
+      const limitMs = limitWaitMs(lastError) ?? 0;
+      const isFinal = failureKind(lastError) === 'refused' || limitMs > ms || long.closing.aborted;
+      const refusal = isFinal ? lastError : view.refusal();
+      if (refusal !== undefined) throw withOutcome(refusal, outcome);
+      await delay(runtime, limitMs + PAUSE_MS, ended);
     }
   };
-  const expired = (): Error => callTimedOut(name, ms, 'unknown', lastError);
+  const expired = (): Error => callTimedOut(name, ms, outcome, lastError);
   return withDeadline(runtime, { ms, signal, expired }, attempts).catch((thrown: unknown) => {
-    const error = signal?.aborted === true ? callAborted(name, signal.reason, 'unknown') : thrown;
+    const error = signal?.aborted === true ? callAborted(name, signal.reason, outcome) : thrown;
     // A server may still be working on it, in a session of its own. Only the answer to a repeat shows its end.
     if (isFlotillaError(error) && error.outcome === 'unknown')
       options[ON_UNKNOWN]?.((left) => sendOnce(parts, name, body, left));

@@ -9,10 +9,9 @@ import {
   invalidCommand,
   isMovableKeyspace,
   type OperationName,
-  operationOf,
   type TypesOf,
 } from '@flotilla/protocol/internal';
-import { VSHARD_COUNT } from '@flotilla/routing';
+import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { HostBackups } from '../backup/host-backups.js';
 import type { MomentCoordinator } from '../backup/moment-coordinator.js';
@@ -118,9 +117,35 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   repair: ({ node }, options) => node.repair(options),
 };
 
+/** These are refused at once if group 0 has no quorum. `repair` is not, since it gives its own advice. */
+const DECIDED_BY_GROUP_0: ReadonlySet<AdminRequest['op']> = new Set([
+  'membersAdd',
+  'membersRemove',
+  'membersReplace',
+  'membersKeep',
+  'membersCordon',
+  'membersUncordon',
+  'membersCordonFor',
+  'membersPin',
+  'tokensAddKey',
+  'tokensRemoveKey',
+  'tokensRevoke',
+  'certificatesRevoke',
+  'rebalance',
+  'rebalanceLog',
+  'pauseMoves',
+  'resumeMoves',
+  'split',
+  'isolateKeyspace',
+  'migrate',
+  'setReplicationFactor',
+  'backupRecord',
+]);
+
 /** Runs an admin request. Returns its result, or a promise of it. */
-export function serveAdmin(services: AdminServices, { op, ...fields }: AdminRequest, signal: AbortSignal): unknown {
-  const group = operationOf(op).decidedBy?.(fields);
+export function serveAdmin(services: AdminServices, request: AdminRequest, signal: AbortSignal): unknown {
+  const { op, ...fields } = request;
+  const group = request.op === 'transfer' ? request.group : DECIDED_BY_GROUP_0.has(op) ? METADATA_GROUP : undefined;
   const lost = group === undefined ? undefined : quorumLost(services.node, group);
   if (lost !== undefined) throw lost;
   const handler = HANDLERS[op] as (services: AdminServices, request: object) => unknown;

@@ -5,7 +5,7 @@ import {
   vshardOfLease,
 } from '@flotilla/protocol/internal';
 import type { SplitHistory } from '@flotilla/routing';
-import { Heap } from '@flotilla/runtime/internal';
+import { ascending, Heap } from '@flotilla/runtime/internal';
 import { childWith } from '../split/ownership.js';
 import {
   ATTACHMENT_BYTES,
@@ -76,7 +76,7 @@ export class LeaseTable {
 
   /** The leases with a deadline, the earliest first. Valid until the table changes. */
   byDeadline(): IterableIterator<Lease> {
-    return this.#byDeadline.ascending();
+    return ascending(this.#byDeadline, endsBefore);
   }
 
   /** The lease with the earliest deadline. */

@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ascending, Heap } from './heap.js';
 
-test('a heap lists its items in order after any were removed, and keeps them', () => {
-  fc.assert(
+test('a heap lists its items in order after any were removed, and keeps them', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ value: fc.nat(20), stays: fc.boolean() }), { maxLength: 60 }), (inputs) => {
       const items = inputs.map((input) => ({ ...input, slot: -1 }));
       const before = (a: { value: number }, b: { value: number }) => a.value < b.value;

@@ -83,8 +83,8 @@ export class Heap<T extends { slot: number }> {
 }
 
 /**
- * The items of a heap in order. Taking k of them costs O(k log k). Valid until the heap changes. As a method, this would
- * be in every page's bundle.
+ * The items of a heap in order. Taking k of them costs O(k log k). Valid until the heap changes. As a method, this
+ * would be in every page's bundle.
  */
 export function* ascending<T extends { slot: number }>(
   heap: Heap<T>,

@@ -82,7 +82,7 @@ test.for([
   await page.shows(`${card(4)}[data-state=disconnected]`);
   if (protocols.includes('WebTransport')) await sleep(OUTAGE_MS);
   await page.type('input', 'after an outage\n');
-  await page.shows('output', 'No answer');
+  await page.shows('output', 'Timeout');
   await startAll();
   await page.click('form button');
   await page.shows('output', 'Stored');

@@ -50,9 +50,7 @@ lazyStore(async () => {
   const age = heardAtMs ? `This list is from ${new Date(heardAtMs).toLocaleString()}. ` : '';
   show('#link', connected ? '' : age + (error?.message ?? 'Connecting…'));
 });
-teams
-  .follow(key, { query: 'lastAnswer' })
-  .subscribe(({ value, error }) => show('blockquote', error?.message ?? value ?? ''));
+teams.follow(key, { query: 'lastAnswer' }).subscribe(({ value }) => show('blockquote', value ?? ''));
 client
   .machine<typeof user>('user')
   .follow(subject, { query: 'teams' })

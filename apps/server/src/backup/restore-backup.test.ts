@@ -117,6 +117,13 @@ describe('restoring', () => {
     expect(await readdir(dataFolder)).toEqual(['lost+found']);
   });
 
+  test('a signal ends the reading of the backup at once', async () => {
+    const [stop, stages] = [new AbortController(), [] as string[]];
+    const onProgress = ({ stage }: { stage: string }) => (stages.push(stage), stop.abort());
+    await expect(restore(backup(30), { signal: stop.signal, onProgress })).rejects.toMatchObject({ code: 'Aborted' });
+    expect(stages).toHaveLength(1);
+  });
+
   test('a folder that is not empty is refused and stays unchanged', async () => {
     await expect(restore(backup(), { dataFolder: folder })).rejects.toThrow(/not empty: it holds backup/);
     expect(await readdir(folder)).toEqual(['backup']);

@@ -43,7 +43,7 @@ export type { Keyspace } from './core/scoped-client.js';
 export type { Releases, RolloutState } from './releases/releases-api.js';
 export type { KeyspaceInfo, Keyspaces } from './keyspace/keyspace-api.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
-export type { FormSubmitEvent } from './live/form-fields.js';
+export type { FormSubmitEvent } from './live/submit-form.js';
 export { lazyStore } from './live/lazy-store.js';
 export type { FollowOptions, Live, LiveSnapshot, LiveStore } from './live/live-api.js';
 export { type SendInput, type Submission, submission, type SubmissionSnapshot } from './live/submission.js';

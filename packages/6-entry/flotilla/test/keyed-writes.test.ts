@@ -1,6 +1,7 @@
 // Writes of keys with an idempotency key, alone and in a submission.
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
+import { SubjectMeter } from '../../../3-store/kv/src/access/subject-meter.js';
 import { defineMachine, op, submission } from '../src/index.js';
 import { LocalCluster, VirtualWorld } from '../src/testing.js';
 import { createTokenKey, signToken } from '../src/tokens.js';
@@ -114,6 +115,18 @@ test("a token's limit refuses a write with a key at once, and definitely", async
   const write = (idempotencyKey: string) => eve.put('limited/k', 'x'.repeat(1_000), { idempotencyKey });
   await write('first');
   await expect(write('second')).rejects.toMatchObject({ code: 'Overloaded', outcome: 'definite' });
+});
+
+test("repeats of a command use up nothing of a token's room for keys", async () => {
+  const { privateKey, publicKey } = await createTokenKey();
+  await client.admin.tokens.addKey(publicKey);
+  const grants = [{ machine: 'hall', key: 'repeated', commands: ['open'] }];
+  const token = await signToken(privateKey, { runtime, subject: 'joe', grants });
+  await using joe = await cluster.connect({ token });
+  const open = (idempotencyKey: string) => joe.machine<typeof hall>('hall').of('repeated', { idempotencyKey }).open();
+  using charges = vi.spyOn(SubjectMeter.prototype, 'keepRecord');
+  for (const key of ['a', 'a', 'b']) await open(key);
+  expect(charges).toHaveBeenCalledTimes(2);
 });
 
 test('a write with a key creates a keyspace that another client has dropped', async () => {

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { submissionOn } from './submission.js';
 
 const UNKNOWN = timedOut('put', 1);
+const REUSED = invalidArgument('idempotencyKey', 'used for another call');
 const REFUSED = invalidArgument('value', 'too long');
 
 /** A submission whose calls fail with the given errors, and then succeed. `keys` numbers their idempotency keys. */
@@ -23,6 +24,7 @@ test.for([
   { after: 'a thrown text', errors: ['no', 'no'], keys: [0, 1, 2], mayBeApplied: false },
   { after: 'an unknown outcome', errors: [UNKNOWN], keys: [0, 0, 1], mayBeApplied: false },
   { after: 'a repeat that was never sent', errors: [UNKNOWN, notReady('down')], keys: [0, 0, 0], mayBeApplied: true },
+  { after: 'a key that another call has used', errors: [UNKNOWN, REUSED], keys: [0, 0, 1], mayBeApplied: false },
   { after: 'an error of the program', errors: [UNKNOWN, new TypeError()], keys: [0, 0, 0], mayBeApplied: true },
   { after: 'a failed fetch', errors: [new TypeError(), new TypeError()], keys: [0, 0, 0], mayBeApplied: false },
 ])('the same input has the keys $keys after $after', async ({ errors, keys, mayBeApplied }) => {

@@ -3,13 +3,11 @@ import { check, FlotillaError, FUNCTION, isError, isFlotillaError } from '@floti
 import { encodeValue, isThrownByCommand } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
-import { fieldsOf, type FormSubmitEvent, isUnchanged, resetForm } from './form-fields.js';
 import { callIsolated } from './shared-store.js';
+import { formHandler, type FormSubmitEvent } from './submit-form.js';
 
 /** The cluster knows a key for ten minutes. A repeat that begins later than this might arrive too late (ms). */
 const KEY_LIFETIME_MS = 540_000;
-/** The longest pause within a double click, by the defaults of Windows and macOS (ms). */
-const DOUBLE_CLICK_MS = 500;
 /** How many inputs with an unknown outcome are remembered beside the last one. */
 const ABANDONED_MAX = 100;
 
@@ -39,7 +37,7 @@ export interface Submission<Input, Result> extends SubmissionSnapshot<Result> {
   readonly submit: (input: Input) => Promise<boolean>;
   /**
    * A handler for a form's `submit` event. The input is an object with the form's named fields. After a success, it
-   * resets the form, unless a field has changed meanwhile. It ignores the second click of a double click.
+   * removes the stored text from them. An entry that is submitted meanwhile waits. A double click counts once.
    */
   readonly submitForm: Input extends Partial<Record<keyof Input, string>>
     ? (event: FormSubmitEvent) => Promise<boolean>
@@ -88,7 +86,6 @@ export function submissionOn<Input, Result>(
   let draft: Draft | undefined;
   /** The inputs of earlier drafts that may have been applied, the newest first. */
   let abandoned: Uint8Array[] = [];
-  let lastReset: { readonly fields: Record<string, unknown>; readonly atMs: number } | undefined;
 
   function publish(change: Partial<SubmissionSnapshot<Result>>): void {
     snapshot = Object.freeze({ ...idle, ...change, problem: problemOf(change) });
@@ -111,7 +108,6 @@ export function submissionOn<Input, Result>(
   }
 
   async function attempt(inputOf: () => Input): Promise<Partial<SubmissionSnapshot<Result>>> {
-    // A subscriber may disable the fields of a form, which then has no values.
     const input = inputOf();
     publish({ pending: true });
     const own = takeDraft(encodeValue(input, 'input'));
@@ -120,6 +116,13 @@ export function submissionOn<Input, Result>(
     } catch (thrown) {
       // What a command has thrown is its outcome. The failure of a repeat says nothing about the first call.
       if (isThrownByCommand(thrown) || !isError(thrown)) throw thrown;
+      // The same input has given another call, as after a change of a component's props. No repeat can succeed.
+      if (
+        own.mayBeApplied &&
+        isFlotillaError(thrown, 'InvalidArgument') &&
+        thrown.details.argument === 'idempotencyKey'
+      )
+        throw tooLate();
       own.mayBeApplied ||= isFlotillaError(thrown) && thrown.outcome === 'unknown';
       if (own.mayBeApplied || !isFlotillaError(thrown)) draft = own;
       return { error: thrown, mayBeApplied: own.mayBeApplied };
@@ -133,17 +136,7 @@ export function submissionOn<Input, Result>(
     return outcome.error === undefined;
   }
 
-  async function submitForm(event: FormSubmitEvent): Promise<boolean> {
-    event.preventDefault();
-    const { target: form } = event;
-    // A near cluster answers between the two clicks, and the second one would send the empty form.
-    if (lastReset && runtime.now() < lastReset.atMs + DOUBLE_CLICK_MS && isUnchanged(form, lastReset.fields))
-      return false;
-    let sent = {};
-    const hasSucceeded = await submit(() => (sent = fieldsOf(form)) as Input);
-    if (hasSucceeded && isUnchanged(form, sent)) lastReset = { fields: resetForm(form), atMs: runtime.now() };
-    return hasSucceeded;
-  }
+  const submitForm = formHandler(runtime, (inputOf) => submit(inputOf as () => Input));
 
   return {
     submit: (input) => submit(() => input),

@@ -106,11 +106,13 @@ export class TokenGate {
     const rights = InstanceRights.of(this.#rights, keyspace, operation.key);
     const refusedAt = calls.findIndex(({ name }) => rights?.mayCall('call', name) !== true);
     const granted = refusedAt < 0 ? calls : calls.slice(0, Math.max(1, refusedAt));
-    const checked = this.#checkedAsSubject(keyspace, operation, { calls: granted });
+    // A trial must stay one. Its name may be a query's, which as a command would be answered with a refusal.
+    const trial = question === 'kind' ? question : undefined;
+    const checked = this.#checkedAsSubject(keyspace, operation, { calls: granted, question: trial });
     const paid = this.#chargeCalls(operation, granted);
     return paid === granted.length
       ? checked
-      : this.#checkedAsSubject(keyspace, operation, { calls: granted.slice(0, paid) });
+      : this.#checkedAsSubject(keyspace, operation, { calls: granted.slice(0, paid), question: trial });
   }
 
   /** Returns for how many of the first calls the limits suffice, which is at least one. */

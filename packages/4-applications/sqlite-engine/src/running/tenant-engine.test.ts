@@ -52,10 +52,10 @@ const FUNCTIONS = {
 };
 
 /** Its tenants are all missing. The time limits read the host's clock, which here moves only when it is read. */
-async function newEngine({ msPerReading = 0 } = {}) {
+async function newEngine({ msPerReading = 0, migration = 'CREATE TABLE t (a); INSERT INTO t VALUES (random())' } = {}) {
   const folder = await temporaryFolder();
   vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += msPerReading));
-  const migrations = [migrationOf('first', 'CREATE TABLE t (a); INSERT INTO t VALUES (random())')];
+  const migrations = [migrationOf('first', migration)];
   const engine = new TenantEngine(
     { migrations, scratch: `${folder.path}/`, pagesMax: 100 },
     FUNCTIONS,
@@ -158,6 +158,18 @@ test('endless recursion fails its call, also if the function catches the error',
     expect(run.first).toBeUndefined();
   }
 });
+
+test.for([
+  { growthPagesMax: 10, code: 'QuotaExceeded' },
+  { growthPagesMax: 1_000, code: 'InvalidConfig' },
+])(
+  'a huge migration fails with $code if the disk had room for $growthPagesMax pages, whatever it has now',
+  async ({ growthPagesMax, code }) => {
+    const { engine, orderOf } = await newEngine({ migration: 'CREATE TABLE t AS SELECT zeroblob(4000000) AS a' });
+    const order = orderOf('commands', [['run', 'DELETE FROM t']], { growthPagesMax });
+    expect(() => engine.run(order)).toThrow(expect.objectContaining({ code }));
+  },
+);
 
 test('the limit on recursion is for each statement, and not for their sum', async () => {
   const { engine, orderOf } = await newEngine({ msPerReading: 1 });

@@ -102,7 +102,7 @@ export class TenantEngine {
         const ran = run.call(this, { ...batch, begin: (index) => begin((present = index)) });
         return callerReaders === undefined ? ran : { ...ran, callerReaders: [...callerReaders] };
       } catch (error) {
-        if (isMigrationFull(error) && isDiskFull(dirname(this.#settings.scratch))) throw noSpace('disk', 0, 0);
+        if (isMigrationFull(error) && this.#lacksDisk(spec)) throw noSpace('disk', 0, 0);
         if (present < 0 || !isFlotillaError(error) || !isFull(error)) throw error;
         if (present === 0) {
           const isDisk = isDiskFull(dirname(this.#settings.scratch));
@@ -112,6 +112,12 @@ export class TenantEngine {
         callsMax = Math.ceil(present / 2);
       }
     }
+  }
+
+  /** The limits of a run come from an earlier measurement, so the disk may have been freed or filled since. */
+  #lacksDisk({ limit, growthPagesMax }: RunSpec): boolean {
+    const { pagesMax, scratch } = this.#settings;
+    return limit.quota === 'disk' || growthPagesMax < pagesMax || isDiskFull(dirname(scratch));
   }
 
   #runOnEmpty(batch: Batch): EngineRun {

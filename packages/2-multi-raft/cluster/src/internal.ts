@@ -44,7 +44,8 @@ export type { WriteBudget } from './host/group/write-budget.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
-export { applyChecked, type DiskMachine, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
+export { isThenable } from './host/group/machine-turns.js';
+export { applyAtOnce, type DiskMachine, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,

@@ -23,7 +23,7 @@ describe('calls by key on a ClusterNode', () => {
   test('each call is applied once through crashes, lost answers, a split and a move, from any node', async () => {
     let entries = 0;
     class Counting extends SessionStateMachine {
-      override apply(commands: readonly Command[]): readonly Uint8Array[] {
+      override apply(commands: readonly Command[]) {
         entries += commands.filter(({ data }) => data[0] === 1 || data[0] === 4).length;
         return super.apply(commands);
       }
@@ -179,4 +179,30 @@ describe('calls on a RaftNode', () => {
     const { result } = await group.settle((await group.start(7, { members })).propose(COMMAND));
     expect(utf8Decode(result)).toBe('x#1');
   });
+});
+
+test('every member gets an answer of 9 MiB, and none gets one above 128 MiB', async () => {
+  const MIB = 1_048_576;
+  const large = new Uint8Array(128 * MIB + 1);
+  large.set([1, 2, 3], 9 * MIB - 3);
+  const answerTo = (text: Uint8Array) => large.subarray(0, Number(utf8Decode(text)));
+  const apply = (commands: readonly Command[]) => commands.map(({ data }) => answerTo(data));
+  const wrap = (machine: RecordingMachine) =>
+    new SessionStateMachine(Object.assign(machine, { apply, query: answerTo }));
+  const world = new ClusterWorld({ config: { numGroups: 1 }, wrap });
+  await world.startCluster('a', 'b');
+  const outcomeOf = (answer: Promise<Uint8Array>) =>
+    world.settle(
+      answer.then(
+        (bytes) => [bytes.length / MIB, bytes.at(-1)],
+        ({ code, outcome }) => [code, outcome],
+      ),
+    );
+  for (const { node } of ['a', 'b'].map((name) => world.node(name))) {
+    const [fits, tooLarge] = [utf8Encode(`${9 * MIB}`), utf8Encode(`${large.length}`)];
+    expect(await outcomeOf(node.query('key', fits))).toEqual([9, 3]);
+    expect(await outcomeOf(node.call('key', fits))).toEqual([9, 3]);
+    expect(await outcomeOf(node.query('key', tooLarge))).toEqual(['LimitExceeded', 'definite']);
+    expect(await outcomeOf(node.call('key', tooLarge))).toEqual(['LimitExceeded', 'unknown']);
+  }
 });

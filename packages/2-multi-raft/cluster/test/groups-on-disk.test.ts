@@ -81,6 +81,22 @@ describe('MultiRaft with machines on disk', () => {
     expect([disk.texts(3), disk.kept]).toEqual([['own'], [foreign]]);
   });
 
+  test("a storage without setAside keeps another replica's state, and gives its folder to no new replica", async () => {
+    const { fleet, disk } = await twoGroups();
+    await fleet.stopAll();
+    const foreign = disk.folders.get(1);
+    Reflect.set(disk, 'setAside', undefined);
+    disk.folders.set(2, foreign).set(3, undefined);
+    const node = await fleet.start(1, { observer: { groupStopped: () => undefined } });
+    await fleet.settle(node.removeGroup(2));
+    for (const group of [2, 3]) await fleet.settle(node.addGroup(group, [1]));
+    await fleet.settle(node.propose(3, utf8Encode('own')));
+    expect([disk.folders.get(2), node.status(2).stopped]).toEqual([
+      foreign,
+      expect.stringContaining('another replica'),
+    ]);
+  });
+
   test('a folder that cannot be set aside does not fail the start', async () => {
     const { fleet, disk } = await twoGroups();
     await fleet.stopAll();

@@ -18,7 +18,7 @@ test.each<[string, object, string]>([
   ['apply returns text', { apply: (commands: []) => commands.map(() => 'done') }, 'one with "done"'],
   ['apply returns no results', { apply: (commands: []) => commands.map(() => undefined) }, 'one with undefined'],
   ['apply returns nothing', { apply: () => undefined }, 'returned undefined'],
-  ['apply is asynchronous', { apply: async () => [] }, 'returned a Promise'],
+  ['apply resolves to too few results', { apply: async () => [] }, 'returned 0 results'],
   ['snapshot throws', { snapshot: bug }, 'a bug'],
   ['snapshot returns bytes', { snapshot: () => COMMAND }, 'the methods read and release'],
   ['reading a snapshot throws', { snapshot: snapshotOf(bug) }, 'a bug'],

@@ -1,6 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
+import { SessionStateMachine } from '../src/index.js';
 import { DiskMachine, machineDisks } from './world/disk-machine.js';
 import { Members, policy } from './world/disk-members.js';
 import { membersOf, RaftNodes } from './world/raft-nodes.js';
@@ -231,4 +232,31 @@ describe('a snapshot of a machine on disk', () => {
     await world.virtual.advance(70_000);
     expect(world.snapshotFiles).toEqual([]);
   });
+});
+
+test.for([1, 2])('member %i answers queries during its checkpoint, while a command is under way', async (id) => {
+  const world = await Members.started();
+  const checkpoint = Promise.withResolvers<void>();
+  world.disk(id).before = (step) => step === 'checkpoint' && checkpoint.promise;
+  while (world.disk(id).machine().phase !== 'saving') await world.write(1);
+  const call = world.node(1).node.call(utf8Encode('meanwhile'));
+  await world.virtual.advance(100);
+  const answer = await world.settle(world.node(id).node.query(new Uint8Array(0), { timeoutMs: 1_000 }));
+  expect(answer).toEqual(utf8Encode([...world.written, ...(id === 1 ? [] : ['meanwhile'])].join()));
+  checkpoint.resolve();
+  await world.settle(call);
+});
+
+test.for([
+  { methods: { close: undefined }, argument: 'stateMachine.close' },
+  { methods: { open: undefined }, argument: 'stateMachine.open' },
+])('a machine on disk is refused if $argument is missing', async ({ methods, argument }) => {
+  const world = new Members();
+  const stateMachine = Object.assign(new DiskMachine(world.disk(1)), methods);
+  await expect(async () => world.start(1, { stateMachine })).rejects.toMatchObject({ details: { argument } });
+});
+
+test('a machine on disk that has fork gets no sessions', () => {
+  const machine = Object.assign(new DiskMachine(machineDisks()(1)), { fork: () => new RecordingMachine().snapshot() });
+  expect(() => new SessionStateMachine(machine)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
 });

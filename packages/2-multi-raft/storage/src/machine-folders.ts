@@ -6,8 +6,8 @@ export interface MachineFolders {
   remove(group: number): Promise<void>;
   /**
    * Gives the folder of a group another name, durably, under which it is neither listed nor used again. Resolves to the
-   * new path; to undefined if there was no folder, or an empty one, which is removed. Optional: without it, a folder is
-   * removed even if its files may not be the replica's own.
+   * new path; to undefined if there was no folder, or an empty one, which is removed. Optional: without it, a folder
+   * that may not be the replica's own stays, and the group gets no new replica here while it has another one's state.
    */
   setAside?(group: number): Promise<string | undefined>;
   /**

@@ -1,15 +1,10 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
-import {
-  FORMAT_VERSION_MAX,
-  MAGIC,
-  MESSAGE_BYTES_MAX,
-  Piece,
-  STREAMS_MAX,
-} from '@flotilla/transport/internal/multiplex';
+import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import * as Piece from '../../transport/src/multiplex/piece-kinds.js';
 import { manualRuntime, turns } from '../../../1-basics/runtime/test/real-io.js';
 import { joinMessages, StreamKind } from '../src/channel-format.js';
 import { FakeNetwork, FakeTransport } from './fake-transport.js';

@@ -1,8 +1,9 @@
 import { connect, type Socket } from 'node:net';
 import { TestHandshake } from '@flotilla/transport/conformance';
-import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece } from '@flotilla/transport/internal/multiplex';
+import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
+import * as Piece from '../../transport/src/multiplex/piece-kinds.js';
 import { manualRuntime, until } from '../../../1-basics/runtime/test/real-io.js';
 import { rawPeer, type RawWebSocket } from './raw-peers.js';
 import { codeOf, dial, type Held, listen, observed, type Observed, serves } from './sides.js';

@@ -34,4 +34,3 @@ export {
   STREAMS_MAX,
   UNSENT_BYTES_MAX,
 } from './multiplex/pieces.js';
-export { Failure, Piece } from './multiplex/piece-tables.js';

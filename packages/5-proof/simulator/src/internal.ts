@@ -27,7 +27,7 @@ export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
 export { automaticBackupSubject, databaseSubject } from './subjects/database-subject.js';
 export { canarySubject, deploySubject, machineDeploySubject, mistakeSubject } from './subjects/deploy-subject.js';
-export { diskSubject } from './subjects/disk-subject.js';
+export { asynchronousSubject, diskSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';
 export { tenantSubject } from './subjects/tenant-subject.js';
 export { warehouseSubject } from './subjects/warehouse-subject.js';

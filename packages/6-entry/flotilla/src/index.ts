@@ -33,6 +33,7 @@ export {
   MultiRaft,
   type MultiRaftOptions,
   type PinnedSnapshot,
+  type RunningQuery,
   RaftNode,
   type RaftNodeOptions,
   type Readiness,

@@ -46,5 +46,7 @@ function checkFactory(machine: () => StateMachine): void {
     throw invalidArgument('machine', 'must be a function such as () => new Counter(), got a class');
   const first = machine();
   checkStateMachine('machine()', first);
-  if (first === machine()) throw invalidArgument('machine', 'must return a new state machine for each group');
+  // The constructor refuses a machine on disk that has `fork`.
+  if (new SessionStateMachine(first).inner === machine())
+    throw invalidArgument('machine', 'must return a new state machine for each group');
 }

@@ -1,5 +1,6 @@
 import type { SeedRange, Subject } from '@flotilla/simulator';
 import {
+  asynchronousSubject,
   automaticBackupSubject,
   backupSubject,
   bankSubject,
@@ -64,6 +65,8 @@ export type SubjectName =
   | 'search'
   | 'backups'
   | 'disk'
+  | 'async-disk'
+  | 'async-memory'
   | 'tenants'
   | 'deploys'
   | 'mistakes'
@@ -80,6 +83,8 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   search: searchSubject,
   backups: backupSubject,
   disk: diskSubject,
+  'async-disk': (): Subject => asynchronousSubject('disk'),
+  'async-memory': (): Subject => asynchronousSubject('memory'),
   tenants: tenantSubject,
   deploys: deploySubject,
   mistakes: mistakeSubject,

@@ -79,11 +79,8 @@ class NodeServices implements MemberServices {
     if (replica === undefined) throw groupNotFound(group);
     // Proposals that waited for the previous pause must not wait for this one too.
     replica.flushRequests();
-    const lastIndex = replica.requests.pauseProposals();
-    return {
-      drained: (signal) => replica.watermark.wait(lastIndex, signal),
-      release: () => replica.requests.releaseProposals(),
-    };
+    const { lastIndex, release } = replica.requests.pauseProposals();
+    return { drained: (signal) => replica.watermark.wait(lastIndex, signal), release };
   }
 
   eraseFiles(targets: readonly ErasureTarget[], signal: AbortSignal): Promise<readonly MissedReplica[]> {

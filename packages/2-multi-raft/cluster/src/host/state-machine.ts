@@ -28,6 +28,12 @@ export interface ForkedState extends PinnedSnapshot {
   handOver?(child: StateMachine): boolean;
 }
 
+/** The second argument of a machine's `query`. */
+export interface RunningQuery {
+  /** Aborts when the state is about to be replaced or closed, which waits for the query to end. */
+  readonly signal: AbortSignal;
+}
+
 /**
  * The state that a group replicates, with one instance per replica. Calls come from one thread and are never nested.
  *
@@ -36,27 +42,34 @@ export interface ForkedState extends PinnedSnapshot {
  */
 export interface StateMachine {
   /**
-   * Applies commands in log order, synchronously, and returns one result for each. A throw stops the group: its applied
-   * index does not move, and after a restart delivery begins just after the snapshot that was restored.
+   * Applies commands in log order, and returns one result for each. A throw stops the group: its applied index does not
+   * move, and after a restart delivery begins just after the snapshot that was restored.
+   *
+   * It may return a promise. Until that settles, no other batch, query, snapshot, checkpoint, restore or fork begins.
    */
-  apply(commands: readonly Command[]): readonly Uint8Array[];
+  apply(commands: readonly Command[]): readonly Uint8Array[] | PromiseLike<readonly Uint8Array[]>;
   /**
    * Returns an error to keep a command out of the log, for example if it cannot be decoded. The leader calls it before
    * each proposal. It must not depend on the state; such checks belong in `apply`.
    */
   refusal?(command: Uint8Array): FlotillaError | undefined;
   /**
-   * Answers a `query` of a node from the current state, synchronously. It must not change the state, and does not go
-   * through the log. A throw rejects that query alone. Optional.
+   * Answers a `query` of a node from the current state. It must not change the state, and does not go through the log.
+   * A throw rejects that query alone. Optional.
+   *
+   * It may return a promise. Up to 64 queries then run together, and the next commands wait for them.
    */
-  query?(question: Uint8Array): Uint8Array;
+  query?(question: Uint8Array, context: RunningQuery): Uint8Array | PromiseLike<Uint8Array>;
+  /** Set it if `query` pins the state that it reads before its first `await`. Commands then do not wait for it. */
+  readonly pinsQueries?: boolean;
   /**
    * Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk.
    */
   readonly bytes?: number;
   /**
    * Measures the state by vShard, in short steps; commands are applied between them. Each step gives bytes by vShard,
-   * and the steps add up. Optional: with it, a large group is split by size, and not if one vShard holds it all.
+   * and the steps add up. Optional: with it, a large group is split by size, and not if one vShard holds it all. A step
+   * may come while an `apply` awaits, and so may one of `prepareFork`.
    */
   vshardSizes?(): Iterable<ReadonlyMap<number, number>>;
   /** Like `vshardSizes`, by named keyspace. Only the key-value store has it: a `fork` may then take keyspaces. */

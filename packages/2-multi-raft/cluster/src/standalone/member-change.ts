@@ -10,11 +10,12 @@ export type MemberChange =
   | { readonly addLearner: number }
   | { readonly remove: number };
 
-const KINDS = {
-  addVoter: ConfChangeType.AddNode,
-  addLearner: ConfChangeType.AddLearnerNode,
-  remove: ConfChangeType.RemoveNode,
-} as const;
+const KINDS = /* @__PURE__ */ (() =>
+  ({
+    addVoter: ConfChangeType.AddNode,
+    addLearner: ConfChangeType.AddLearnerNode,
+    remove: ConfChangeType.RemoveNode,
+  }) as const)();
 
 /**
  * The core's form of a membership change. Several changes take effect together, by joint consensus (thesis, section

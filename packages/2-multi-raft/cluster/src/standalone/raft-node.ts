@@ -7,7 +7,6 @@ import { firstRoster } from '../host/catalog/roster.js';
 import { argumentError } from '../host/errors.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { GroupStatus } from '../host/group/group-status.js';
-import { queryChecked } from '../host/group/machine-checks.js';
 import { checkedCopy, checkedProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
 import { refuseOption } from '../host/options/option-checks.js';
 import type { CallOptions } from '../host/session/retries.js';
@@ -17,6 +16,7 @@ import type { Applicant } from './group-admission.js';
 import { GroupCalls } from './group-calls.js';
 import { openGroupFolder, saveRoster } from './group-folder.js';
 import { type GroupMember, GroupMembers } from './group-members.js';
+import { GroupQueries } from './group-queries.js';
 import type { ProposeOptions } from './leader-waits.js';
 import type { WantedChange } from './member-steps.js';
 import { checkNodeId, ONLY_GROUP as GROUP } from './members.js';
@@ -93,6 +93,7 @@ export class RaftNode extends StandaloneNode {
   /** Both are set by `start`. */
   #members!: GroupMembers;
   #calls!: GroupCalls;
+  #queries!: GroupQueries;
 
   /**
    * @throws InvalidArgument if `id` is not a member, an id is not a positive safe integer, or storage or transport are
@@ -139,6 +140,7 @@ export class RaftNode extends StandaloneNode {
   protected override assembled(running: RunningNode<NodeSetup>): void {
     this.#members.attach(running);
     this.#calls = new GroupCalls(running, this.#members, this.#options.exactlyOnce === true);
+    this.#queries = new GroupQueries(running);
   }
 
   /**
@@ -162,8 +164,9 @@ export class RaftNode extends StandaloneNode {
    */
   async query(question: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     const own = checkedCopy('question', question);
-    await this.read(options);
-    return queryChecked(this.#options.stateMachine, own);
+    checkWait(options, TIMED);
+    this.runningParts();
+    return this.#queries.query(own, options);
   }
 
   /**
@@ -208,7 +211,8 @@ export class RaftNode extends StandaloneNode {
 
   /**
    * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the
-   * call. Works on followers too, and waits for a leader as `propose` does. Resolves with the read index.
+   * call. Works on followers too, and waits for a leader as `propose` does. Resolves with the read index. An
+   * asynchronous `apply` may be under way then, so use `query` with such a machine.
    *
    * Rejects with Timeout, Overloaded, GroupStopped, Aborted or Shutdown.
    */

@@ -111,7 +111,7 @@ export async function replayMember(member: StoppedMember, machine: DiskMachine, 
   const plan = await recoverOnDisk(disk, ONLY_GROUP, machine, log, snapshot);
   const reached = plan.restoreFrom?.index ?? 0;
   const entries = plan.log.entries.slice().filter(({ index }) => index > reached);
-  replayCommands(machine, entries);
+  await replayCommands(machine, entries);
 }
 
 function lastEntryOf({ log }: StoppedMember): { readonly index: number; readonly term: number } {

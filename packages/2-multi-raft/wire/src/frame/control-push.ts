@@ -26,10 +26,8 @@ export interface ControlPush {
   readonly routing: Uint8Array | undefined;
 }
 
-const FIELDS: Codec<ControlPush> = merge(
-  struct({ clusterEpoch: varint, index: varint }),
-  optionalFields({ topology: blob(), routing: blob() }),
-);
+const FIELDS: Codec<ControlPush> = /* @__PURE__ */ (() =>
+  merge(struct({ clusterEpoch: varint, index: varint }), optionalFields({ topology: blob(), routing: blob() })))();
 const FRAME = /* @__PURE__ */ (() =>
   prefixed(u8, FrameKind.ControlPush, 'not a control push', firstVersion('a control push', FIELDS)))();
 

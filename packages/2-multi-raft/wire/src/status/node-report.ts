@@ -23,6 +23,8 @@ export interface GroupReport {
   readonly readsTotal?: number | undefined;
   /** Whether this replica has yet to catch up after the start of its node. */
   readonly catchingUp?: boolean | undefined;
+  /** Whether its state machine has not returned from a call for a long time. */
+  readonly stuck?: boolean | undefined;
   /** The voters that are behind. Only a leader reports them. */
   readonly trailing?: readonly TrailingVoterReport[] | undefined;
   /** Why a snapshot of the group has found no space on this node's disk. */

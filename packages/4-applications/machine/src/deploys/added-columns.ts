@@ -3,11 +3,14 @@ import { type MigrationList, wordOf } from './release.js';
 
 type TableColumns = ReadonlyMap<string, ReadonlySet<string>>;
 
-const NAME = String.raw`(?:main\.)?("[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[^\s(]+)`;
-const CREATE = new RegExp(String.raw`^CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?${NAME}\s*\(([^]*)\)`, 'i');
-const ADD = new RegExp(String.raw`^ALTER\s+TABLE\s+${NAME}\s+(?:ADD(?:\s+COLUMN)?|RENAME\s.+?\sTO)\s+${NAME}`, 'i');
-const RENAME = new RegExp(String.raw`^ALTER\s+TABLE\s+${NAME}\s+RENAME\s+TO\s+${NAME}`, 'i');
-const FIRST_NAME = new RegExp(String.raw`^\s*(?!(?:CONSTRAINT|PRIMARY|UNIQUE|CHECK|FOREIGN)\b)${NAME}`, 'i');
+const NAME = /* @__PURE__ */ (() => String.raw`(?:main\.)?("[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[^\s(]+)`)();
+const CREATE = /* @__PURE__ */ (() =>
+  new RegExp(String.raw`^CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?${NAME}\s*\(([^]*)\)`, 'i'))();
+const ADD = /* @__PURE__ */ (() =>
+  new RegExp(String.raw`^ALTER\s+TABLE\s+${NAME}\s+(?:ADD(?:\s+COLUMN)?|RENAME\s.+?\sTO)\s+${NAME}`, 'i'))();
+const RENAME = /* @__PURE__ */ (() => new RegExp(String.raw`^ALTER\s+TABLE\s+${NAME}\s+RENAME\s+TO\s+${NAME}`, 'i'))();
+const FIRST_NAME = /* @__PURE__ */ (() =>
+  new RegExp(String.raw`^\s*(?!(?:CONSTRAINT|PRIMARY|UNIQUE|CHECK|FOREIGN)\b)${NAME}`, 'i'))();
 
 /**
  * Returns the function that gives the added columns which a function may fill without a change of its text, as with

@@ -18,12 +18,12 @@ interface Declined {
   readonly groups: readonly number[];
 }
 
-const DECLINE: RequestKind<Declined, undefined> = {
+const DECLINE: RequestKind<Declined, undefined> = /* @__PURE__ */ (() => ({
   id: RequestId.TenantDecline,
   name: 'decline to lead groups',
   question: struct<Declined>({ member: varint, groups: list(varint) }),
   answer: nothing,
-};
+}))();
 
 /** A member declines again each second. The others believe it for this long (ms). */
 const DECLINED_MS = 5_000;

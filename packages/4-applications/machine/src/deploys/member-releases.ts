@@ -19,27 +19,28 @@ interface Answer {
   readonly details?: Details | undefined;
 }
 
-const DETAILS = struct<Details>({
-  name: optional(utf8()),
-  files: optional(list(struct<ReleaseFile>({ path: utf8(), digest: varint }))),
-  hasKeptName: flag,
-  rollout: utf8(),
-});
+const DETAILS = /* @__PURE__ */ (() =>
+  struct<Details>({
+    name: optional(utf8()),
+    files: optional(list(struct<ReleaseFile>({ path: utf8(), digest: varint }))),
+    hasKeptName: flag,
+    rollout: utf8(),
+  }))();
 
 /** The question has the ids of the migrations that the asker has. Their text is left out of the answer. */
-const ASK_RELEASE: RequestKind<readonly string[], Answer | undefined> = {
+const ASK_RELEASE: RequestKind<readonly string[], Answer | undefined> = /* @__PURE__ */ (() => ({
   id: RequestId.TenantRelease,
   name: 'ask for the release of a machine',
   question: list(utf8()),
   answer: optional(struct<Answer>({ release: DEPLOYED_RELEASE, details: trailing(DETAILS) })),
-};
+}))();
 
-const ANNOUNCE_RELEASE: RequestKind<{ readonly member: number }, undefined> = {
+const ANNOUNCE_RELEASE: RequestKind<{ readonly member: number }, undefined> = /* @__PURE__ */ (() => ({
   id: RequestId.TenantReleaseAccepted,
   name: 'announce a release of a machine',
   question: struct({ member: varint }),
   answer: nothing,
-};
+}))();
 
 /** A member that has not passed its check is asked again after this time (ms). */
 const ASK_AGAIN_MS = 1_000;

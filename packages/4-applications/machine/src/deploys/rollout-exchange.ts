@@ -29,13 +29,13 @@ interface ExchangeParts {
   readonly groups: KvGroups;
 }
 
-const HEARD = struct<Heard>({ record: utf8(), isCurrent: flag });
-const EXCHANGE: RequestKind<Heard, Heard> = {
+const HEARD = /* @__PURE__ */ struct<Heard>({ record: /* @__PURE__ */ utf8(), isCurrent: flag });
+const EXCHANGE: RequestKind<Heard, Heard> = /* @__PURE__ */ (() => ({
   id: RequestId.TenantRollout,
   name: 'exchange the state of a rollout',
   question: HEARD,
   answer: HEARD,
-};
+}))();
 const ASK_MS = 1_000;
 const STORED_KEY = keyspacePrefix(DIRECTORY_KEYSPACE) + ROLLOUT_KEY;
 const DIRECTORY_GROUP = groupOfKeyspace(DIRECTORY_KEYSPACE) as number;

@@ -19,6 +19,7 @@ export const ADVICE: Readonly<Record<ProblemKind, string>> = {
   node_unreachable: 'Start the server if it is down, or check the network to it. It catches up by itself.',
   node_not_ready: 'A server that starts becomes ready by itself. If it does not, its log says what it waits for.',
   storage: 'Free space on the disk, or mend it. If the data folder is lost, replace the server.',
+  machine_stuck: 'Another replica leads meanwhile. Find out what the storage engine waits for, or restart this server.',
   replica_stopped: 'The server tries to reopen or rebuild the replica. If it stops again, mend the cause in its log.',
   replica_behind: 'The replica catches up by itself. Stop no other server until "flotilla health --strict" passes.',
   replica_stuck: 'The copy is tried again by itself. Check the disk of that server, and the link to it.',

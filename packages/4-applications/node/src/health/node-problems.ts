@@ -134,6 +134,9 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
     const ids = stopped.map(({ group }) => group);
     add('replica_stopped', `an error stopped its replica of ${groupList(ids)}: ${stopped[0].stopped}`, ids);
   }
+  const stuck = report.groups.filter((group) => group.stuck === true).map(({ group }) => group);
+  if (stuck.length > 0)
+    add('machine_stuck', `its state machine of ${groupList(stuck)} does not return from apply or query`, stuck);
   const { state, quotas: [use] = [] } = (report['memory'] ?? {}) as Partial<MemoryStatus>;
   if (use !== undefined && state === 'exceeded')
     add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);

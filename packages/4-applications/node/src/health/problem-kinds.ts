@@ -14,6 +14,7 @@ export const SEVERITIES = {
   node_not_ready: 'degraded',
   storage: 'degraded',
   replica_stopped: 'degraded',
+  machine_stuck: 'degraded',
   replica_behind: 'degraded',
   replica_stuck: 'degraded',
   certificate_expired: 'degraded',

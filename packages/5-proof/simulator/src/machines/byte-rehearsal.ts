@@ -62,7 +62,7 @@ interface Outcome {
 
 async function outcomeOf(machine: StateMachine, command: Command): Promise<Outcome> {
   // Each machine gets its own bytes, as each replica does.
-  const result = concat([...machine.apply([{ ...command, data: Uint8Array.from(command.data) }])]);
+  const result = concat([...(await machine.apply([{ ...command, data: Uint8Array.from(command.data) }]))]);
   return { result, state: await stateOf(machine) };
 }
 

@@ -1,5 +1,5 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { applyChecked, isOnDisk, pinChecked } from '@flotilla/cluster/internal';
+import { applyAtOnce, isOnDisk, pinChecked } from '@flotilla/cluster/internal';
 import { badArgument, invalidArgument } from '@flotilla/errors/internal';
 import { InvariantViolation } from '../invariants/invariant.js';
 import { watchingOutsideReads } from './outside-reads.js';
@@ -34,7 +34,7 @@ export class CheckedByteMachine<Machine extends StateMachine> implements StateMa
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
     const what = `the command ${commands.map(({ data }) => valueText(data)).join(' or ')}`;
-    const results = this.#run(what, () => applyChecked(this.inner, commands));
+    const results = this.#run(what, () => applyAtOnce(this.inner, commands));
     this.#checkInvariants(`after ${what}`);
     return results;
   }

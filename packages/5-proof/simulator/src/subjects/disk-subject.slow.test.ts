@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest';
 import { simulate } from '../simulate.js';
-import { diskSubject } from './disk-subject.js';
+import { asynchronousSubject, diskSubject } from './disk-subject.js';
 
-test('a machine on disk applies each call once through power cuts, full disks and moves', async () => {
+test.for([
+  { name: 'a machine on disk', subject: diskSubject() },
+  { name: 'an asynchronous machine on disk', subject: asynchronousSubject('disk') },
+  { name: 'an asynchronous machine in memory', subject: asynchronousSubject('memory') },
+])('$name applies each call once through power cuts, full disks and moves', async ({ subject }) => {
   const faults = ['power-cut', 'crash-at-disk-call', 'full-disk', 'replace'];
   const result = await simulate({
-    subject: diskSubject(),
+    subject,
     seeds: { from: 4, to: 4 },
     mode: 'safety',
     nodes: 4,

@@ -5,6 +5,7 @@ import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import { ExactlyOnce } from '../invariants/session-rules.js';
+import { withDelays } from './delayed-ledger.js';
 import { DiskLedger } from './disk-ledger.js';
 import { MemoryLedger } from './memory-ledger.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
@@ -35,6 +36,20 @@ export function diskSubject(): Subject {
 export function memoryLedgerSubject(): Subject {
   const stateMachine = (): StateMachine => new SessionStateMachine(new MemoryLedger());
   return { ...diskSubject(), application: { open: () => ({ stateMachine }) } };
+}
+
+/** The same clients, for a ledger whose `apply` is asynchronous. */
+export function asynchronousSubject(state: 'disk' | 'memory'): Subject {
+  return {
+    ...diskSubject(),
+    application: {
+      isOnDisk: state === 'disk',
+      open: ({ files, runtime }) => {
+        const ledger = (): StateMachine => (state === 'disk' && files ? new DiskLedger(files) : new MemoryLedger());
+        return { stateMachine: () => new SessionStateMachine(withDelays(ledger(), runtime)) };
+      },
+    },
+  };
 }
 
 /** Each call appends a line of its own. At rest, no line may be there twice, and each must be where its answer said. */

@@ -1,5 +1,7 @@
-import { type Command, isOnDisk, type StateMachine } from '@flotilla/cluster/internal';
+import { type Command, isOnDisk, isThenable, type StateMachine } from '@flotilla/cluster/internal';
 import type { Observer, ReplicaId } from '../observation/observation.js';
+
+type Results = readonly Uint8Array[];
 
 /** States are digested at every multiple of this index, which is the same on all replicas. */
 const DIGEST_EVERY = 64;
@@ -27,27 +29,28 @@ export function observeStateMachine(
       failed,
     );
   };
-  const applyPart = (commands: readonly Command[]): readonly Uint8Array[] => {
-    const results = apply(commands);
-    observer.observe({ kind: 'applied', replica: replica(), commands, results });
-    return results;
-  };
-  machine.apply = (commands) => {
-    const results: Uint8Array[] = [];
-    let from = 0;
-    for (const [at, { index }] of commands.entries()) {
+  /** Applies the commands up to the next digest, and then the rest. */
+  const applyParts = (commands: readonly Command[], earlier: Results): Results | PromiseLike<Results> => {
+    let count = 0;
+    for (const { index } of commands) {
       const mark = index - 1 - ((index - 1) % DIGEST_EVERY);
       if (last !== undefined && mark > 0 && last <= mark) {
-        if (at > from) results.push(...applyPart(commands.slice(from, at)));
-        from = at;
+        if (count > 0) break;
         digest(mark);
       }
       last = index;
+      count++;
     }
-    if (from === 0) return applyPart(commands);
-    results.push(...applyPart(commands.slice(from)));
-    return results;
+    const part = count === commands.length ? commands : commands.slice(0, count);
+    const goOn = (results: Results): Results | PromiseLike<Results> => {
+      observer.observe({ kind: 'applied', replica: replica(), commands: part, results });
+      const all = earlier.length === 0 ? results : [...earlier, ...results];
+      return part === commands ? all : applyParts(commands.slice(count), all);
+    };
+    const results = apply(part);
+    return isThenable(results) ? results.then(goOn) : goOn(results);
   };
+  machine.apply = (commands) => applyParts(commands, []);
   machine.restore = async (chunks) => {
     await restore(chunks);
     last = undefined;

@@ -1,6 +1,7 @@
 import { concat, decode, encode, u32, versioned } from '@flotilla/bytes/internal';
 import { type FlotillaError, malformedFrame, toFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import { ChunkReader } from '../../host/async/chunk-reader.js';
+import { applyAtOnce } from '../../host/group/machine-checks.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { applyMetadata } from './apply-metadata.js';
 import { entryRefusal } from './entry-refusal.js';
@@ -47,7 +48,7 @@ export class MetadataStateMachine implements StateMachine {
     const { state, result } = applyMetadata(this.#state, entry, command);
     this.#state = state;
     if (entry.kind !== 'user') return encodeMetadataResult(result);
-    const [value] = this.#user?.apply([{ ...command, data: entry.command }]) ?? [];
+    const [value] = this.#user ? applyAtOnce(this.#user, [{ ...command, data: entry.command }]) : [];
     return encodeMetadataResult({ node: 0, value: value ?? new Uint8Array(0) });
   }
 

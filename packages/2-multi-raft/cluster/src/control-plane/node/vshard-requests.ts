@@ -4,10 +4,9 @@ import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import { queryChecked } from '../../host/group/machine-checks.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { decodeSessionResult } from '../../host/session/session-result.js';
-import { hasSessions, type SessionStateMachine } from '../../host/session/session-state-machine.js';
+import { hasSessions } from '../../host/session/session-state-machine.js';
 import type { Peers } from '../control/peers.js';
 import { type LeaderFinder, throughVoters } from '../control/through-leader.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
@@ -76,21 +75,20 @@ export class VshardRequests {
   async #answer(kind: VshardRequestKind, request: VshardRequest): Promise<Uint8Array> {
     const { groups, traffic } = this.#options;
     const { group, vshard, body } = request;
-    this.#owner(request);
+    this.#checkOwner(request);
     traffic.count(vshard);
     if (kind === CALL_GROUP) return decodeSessionResult((await groups.proposeToGroup(group, body)).result);
     await groups.readIndex(group);
     // The vShard may have left in the meantime.
-    return queryChecked(this.#owner(request).inner, body);
+    return groups.query(group, body, () => this.#checkOwner(request));
   }
 
-  /** The state machine that has the vShard. @throws GroupNotFound, WrongOwner, InvalidConfig */
-  #owner({ group, vshard }: VshardRequest): SessionStateMachine {
+  /** @throws GroupNotFound, WrongOwner, InvalidConfig */
+  #checkOwner({ group, vshard }: VshardRequest): void {
     const machine = this.#options.groups.stateMachine(group);
     if (!hasSessions(machine))
       throw invalidConfig('stateMachine', 'call and query need each state machine wrapped in a SessionStateMachine');
     const moved = machine.splits.refusal(vshard);
     if (moved !== undefined) throw moved;
-    return machine;
   }
 }

@@ -99,6 +99,7 @@ function groupReport(status: GroupStatus): GroupReport {
     incarnation: status.incarnation,
     quiescent: status.quiescent,
     stopped: status.stopped ?? null,
+    ...(status.stuck && { stuck: true }),
   };
 }
 

@@ -44,6 +44,8 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
   const metadataIndex = node.view.state.index;
   const groups = node.member?.data.groups.statuses() ?? [];
   const stopped = groups.filter((status) => status.stopped !== undefined);
+  const stuck = groups.filter((status) => status.stuck);
+  const running = stuck.length === 0 ? `${groups.length} running` : `the state machine is stuck: ${groupList(stuck)}`;
   const leaderless = groups.filter(({ group }) => node.member?.servingLeader(group) === undefined);
   // Until it has caught up, a node is not in service, and has no reason to sit out an election.
   const isDown = ({ group }: GroupStatus): boolean =>
@@ -58,8 +60,8 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
     { name: 'metadata', ok: metadataIndex > 0, detail: `known up to index ${metadataIndex} of group 0` },
     {
       name: 'groups',
-      ok: stopped.length === 0,
-      detail: stopped.length === 0 ? `${groups.length} running` : `stopped: ${groupList(stopped)}`,
+      ok: stopped.length + stuck.length === 0,
+      detail: stopped.length === 0 ? running : `stopped: ${groupList(stopped)}`,
     },
     {
       name: 'leaders',

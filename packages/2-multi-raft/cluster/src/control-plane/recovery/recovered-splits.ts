@@ -1,4 +1,5 @@
 import { lineageOf, offspringOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing/internal';
+import { applyAtOnce } from '../../host/group/machine-checks.js';
 import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
@@ -45,7 +46,7 @@ export class RecoveredSplits {
       const vshards = routing.vshards.flatMap((owner, at) => (lineageOf(routing, owner).includes(child) ? [at] : []));
       const keyspaces = routing.keyspaces?.find((move) => move.child === child);
       const split = { child, vshards, ...(keyspaces && { keyspaces }) };
-      machine.apply([{ ...position, data: encodeSplitCommand({ kind: 'fork', split }) }]);
+      applyAtOnce(machine, [{ ...position, data: encodeSplitCommand({ kind: 'fork', split }) }]);
       this.#takeFork(machine, position);
     }
   }
@@ -54,6 +55,6 @@ export class RecoveredSplits {
     const fork = machine.heldFork;
     if (fork === undefined) return;
     this.#forks.set(fork.child, fork.pin());
-    machine.apply([{ ...position, data: encodeSplitCommand({ kind: 'release', child: fork.child }) }]);
+    applyAtOnce(machine, [{ ...position, data: encodeSplitCommand({ kind: 'release', child: fork.child }) }]);
   }
 }

@@ -95,6 +95,6 @@ export class StoredReplica {
     if (state !== undefined) await restoreMachine(machine, state);
     const from = restoreFrom?.index ?? 0;
     const entries = log.entries.slice().filter(({ index }) => index > from);
-    replayCommands(machine, entries);
+    await replayCommands(machine, entries);
   }
 }

@@ -99,10 +99,13 @@ export class GroupRebuilder {
     if (replica?.state !== 'running') {
       throw notReady(`the replica of group ${group} does not run. Restart this server, or stop it and repair again`);
     }
-    if (replica.delivery.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
-    groups.set.close(group);
+    // The commands of a batch under way would be applied again below.
+    await replica.turns.alone(() => {
+      if (replica.delivery.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
+      groups.set.close(group);
+    });
     if (isOnDisk(replica.machine)) await firstSnapshots.disk.settled(group);
-    for (const commands of unappliedCommands(replica)) replica.machine.apply(commands);
+    for (const commands of unappliedCommands(replica)) await replica.machine.apply(commands);
     return replica.machine;
   }
 

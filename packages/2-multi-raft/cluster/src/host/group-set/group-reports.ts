@@ -7,6 +7,7 @@ import {
   type RoleName,
 } from '../group/group-status.js';
 import type { Group } from '../group/group.js';
+import { isStuck } from '../group/slow-machine.js';
 
 /** The voters of both halves, ascending. */
 function votersOf(conf: ConfState): readonly number[] {
@@ -49,6 +50,7 @@ export function groupStatusOf(group: Group, expected: ConfState | undefined, vsh
     incarnation: group.incarnation,
     quiescent: group.isQuiescent,
     stopped: group.failure?.message,
+    ...(running && isStuck(group) && { stuck: true }),
     confState: conf,
   };
 }

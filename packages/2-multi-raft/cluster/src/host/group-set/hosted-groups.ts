@@ -20,9 +20,12 @@ import {
 } from '../group/group-options.js';
 import type { GroupLoad, GroupStatus, PeerProgress } from '../group/group-status.js';
 import type { Group } from '../group/group.js';
+import { queryChecked } from '../group/machine-checks.js';
+import { innerOf } from '../group/machine-turns.js';
 import type { LivenessSource } from '../group/quiescence.js';
 import { suspendAwareClock } from '../group/read-lease.js';
 import { KeptVotes } from '../log/recovery.js';
+import { checkStateMachine } from '../options/argument-checks.js';
 import type { HostState } from '../peers/host-liveness.js';
 import type { StateMachine } from '../state-machine.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
@@ -179,11 +182,7 @@ export class HostedGroups {
       });
     }
     const { hardState } = this.keptVotes?.logOf(spec.group) ?? EMPTY_LOG;
-    const group = this.set.open(
-      spec,
-      new GroupLog({ ...EMPTY_LOG, hardState }),
-      this.#options.stateMachine(spec.group),
-    );
+    const group = this.set.open(spec, new GroupLog({ ...EMPTY_LOG, hardState }), this.newStateMachine(spec.group));
     driver?.added?.(group);
     return true;
   }
@@ -204,7 +203,9 @@ export class HostedGroups {
 
   /** A state machine that has applied nothing, for the loop to restore. */
   newStateMachine(group: number): StateMachine {
-    return this.#options.stateMachine(group);
+    const machine = this.#options.stateMachine(group);
+    checkStateMachine('stateMachine()', machine);
+    return machine;
   }
 
   /** State of one group. @throws GroupNotFound */
@@ -351,6 +352,22 @@ export class HostedGroups {
   /** The state machine of a group on this node, for reads. @throws GroupNotFound */
   stateMachine(group: number): StateMachine {
     return this.#held(group).machine;
+  }
+
+  /**
+   * Asks a group's machine between two batches. Call `readIndex` first.
+   *
+   * @param check Runs right before the query, and may refuse it
+   */
+  query(group: number, question: Uint8Array, check?: () => void): Uint8Array | Promise<Uint8Array> {
+    const held = this.#held(group);
+    const refusal = held.refusal();
+    if (refusal !== undefined) throw refusal;
+    const machine = innerOf(held.machine);
+    return held.turns.query(
+      (context) => (check?.(), queryChecked(machine, question, context)),
+      machine.pinsQueries === true,
+    );
   }
 
   /** Adds an observer. The returned function removes it. */

@@ -20,6 +20,7 @@ import type { GroupObserver } from './group-observer.js';
 import type { GroupLimits } from './group-options.js';
 import type { GroupRequests } from './group-requests.js';
 import { applyChecked } from './machine-checks.js';
+import { isThenable, type MachineTurns } from './machine-turns.js';
 
 const NONE: readonly Message[] = [];
 /** Entries that a turn applies before it first reads the clock. */
@@ -33,15 +34,27 @@ interface DeliveredGroup {
   readonly raw: RawNode;
   readonly log: GroupLog;
   readonly machine: StateMachine;
+  readonly turns: MachineTurns;
+  readonly ticks: number;
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
   readonly limits: GroupLimits;
   readonly host: { readonly observer: Required<GroupObserver>; persistCommit(group: number): void };
+  wake(): void;
+  fail(cause: unknown, doing: string): void;
+}
+
+/** Commands whose `apply` has returned a promise. */
+interface Batch {
+  readonly run: Delivery;
+  /** Undefined until the promise has resolved. */
+  results: readonly Uint8Array[] | undefined;
 }
 
 /**
  * Delivers committed entries in log order: commands to the state machine, and membership changes to the core. Delivery
- * pauses while a snapshot is restored.
+ * pauses while a snapshot is restored. An asynchronous machine has one batch under way, which a later turn of the loop
+ * finishes.
  *
  * A membership change waits until its commit index is durable, because it may remove the voters that could confirm it
  * after a crash. Otherwise a group that shrinks from two to one might never elect a leader again.
@@ -57,6 +70,11 @@ export class CommittedDelivery {
   readonly #queue = new ApplyQueue();
   #confState: ConfState;
   #installing: SnapshotMark | undefined;
+  #batch: Batch | undefined;
+  /** Its turn at the machine; see `MachineTurns`. */
+  #turn: 'none' | 'awaited' | 'taken' = 'none';
+  /** The group's tick at which it began to wait for the machine. */
+  #busySince: number | undefined;
   /** The durable commit index, and the one that a membership change waits for. */
   #commitDurable: number;
   #commitAwaited = 0;
@@ -78,6 +96,16 @@ export class CommittedDelivery {
 
   /** Whether entries can be delivered now. */
   get isDue(): boolean {
+    if (this.#batch !== undefined) return this.#batch.results !== undefined;
+    return this.#turn !== 'awaited' && this.#hasWork;
+  }
+
+  /** For how many ticks it has waited for a batch, or for the queries before one. Undefined if it does not wait. */
+  get busyTicks(): number | undefined {
+    return this.#busySince === undefined ? undefined : this.#group.ticks - this.#busySince;
+  }
+
+  get #hasWork(): boolean {
     if (this.isPaused) return false;
     return this.#installing === undefined && this.#commitAwaited <= this.#commitDurable && !this.#queue.isEmpty;
   }
@@ -88,13 +116,30 @@ export class CommittedDelivery {
 
   /** Drops the entries that wait for delivery. */
   clear(): void {
+    this.#abandon();
     this.#queue.takeAll();
   }
 
   /** Replaces the waiting entries with a snapshot. Returns their responses to the core. */
   install(mark: SnapshotMark): readonly Message[] {
     this.#installing = mark;
+    this.#abandon();
     return this.#queue.takeAll().flatMap(({ responses }) => responses);
+  }
+
+  /** A batch that is still running keeps the machine until it ends, and then counts for nothing. */
+  #abandon(): void {
+    const isRunning = this.#batch !== undefined && this.#batch.results === undefined;
+    if (isRunning) this.#turn = 'none';
+    else this.#endTurn();
+    this.#batch = undefined;
+  }
+
+  #endTurn(): void {
+    if (this.#turn !== 'taken') return;
+    this.#turn = 'none';
+    this.#busySince = undefined;
+    this.#group.turns.release();
   }
 
   /** Resumes delivery after a restored snapshot. Returns false if another snapshot is expected. */
@@ -120,7 +165,37 @@ export class CommittedDelivery {
    * fast state machine gets few calls and a slow one cannot block the loop.
    */
   deliver(isOver: () => boolean): void {
-    const { id, raw, limits, machine } = this.#group;
+    const batch = this.#batch;
+    if (batch !== undefined) {
+      if (batch.results === undefined) return;
+      this.#finishCommands(batch.run, batch.results);
+      this.#batch = undefined;
+      this.#done(batch.run);
+      // Snapshots and queries that have waited come before the next batch.
+      this.#endTurn();
+    }
+    if (this.#turn === 'none' && !this.#group.turns.isFree) {
+      if (this.#hasWork) this.#takeTurn();
+      return;
+    }
+    this.#deliverRuns(isOver);
+    if (this.#batch === undefined) this.#endTurn();
+  }
+
+  #takeTurn(): void {
+    this.#turn = 'awaited';
+    this.#busySince = this.#group.ticks;
+    const start = (): void => {
+      this.#turn = 'taken';
+      if (this.#batch !== undefined) return;
+      if (this.#hasWork) this.#group.wake();
+      else this.#endTurn();
+    };
+    this.#group.turns.take(start, () => (this.#turn = 'none'));
+  }
+
+  #deliverRuns(isOver: () => boolean): void {
+    const { id, limits, machine } = this.#group;
     const [entriesMax, files] = [limits.applyEntriesMax, machine.runningAhead];
     const [runMax, fileEntriesMax] =
       files === undefined ? [Infinity, 0] : [FILE_ENTRIES, files.fileEntries + FILE_ENTRIES];
@@ -133,10 +208,15 @@ export class CommittedDelivery {
       invariant(run !== undefined, () => `group ${id} has apply work without entries`);
       if (!this.#mayDeliver(run)) return;
       this.#deliverRun(run);
+      if (this.#batch !== undefined) return;
       entries += run.entries.length;
       bytes += run.bytes;
-      for (const response of this.#queue.done(run)?.responses ?? NONE) raw.step(response);
+      this.#done(run);
     }
+  }
+
+  #done(run: Delivery): void {
+    for (const response of this.#queue.done(run)?.responses ?? NONE) this.#group.raw.step(response);
   }
 
   #mayDeliver(delivery: Delivery): boolean {
@@ -164,10 +244,33 @@ export class CommittedDelivery {
     }
   }
 
-  #deliverCommands({ entries, last, bytes }: Delivery): void {
-    const { machine, requests } = this.#group;
+  #deliverCommands(run: Delivery): void {
+    const { entries, last } = run;
+    const { machine } = this.#group;
     this.triedIndex = last;
     const results = applyChecked(machine, entries);
+    if (isThenable(results)) void this.#awaitBatch({ run, results: undefined }, results);
+    else this.#finishCommands(run, results);
+  }
+
+  async #awaitBatch(batch: Batch, results: Promise<readonly Uint8Array[]>): Promise<void> {
+    const group = this.#group;
+    this.#batch = batch;
+    if (this.#turn === 'none') this.#takeTurn();
+    invariant(this.#turn === 'taken', 'a batch begins only while the machine is free');
+    this.#busySince = group.ticks;
+    try {
+      batch.results = await results;
+    } catch (error) {
+      group.fail(error, `applying the entries after ${group.watermark.index}`);
+    }
+    if (this.#batch === batch) return group.wake();
+    this.#busySince = undefined;
+    group.turns.release();
+  }
+
+  #finishCommands({ entries, last, bytes }: Delivery, results: readonly Uint8Array[]): void {
+    const { requests } = this.#group;
     this.bytesSinceSnapshot += bytes;
     this.#advanceApplied(last);
     const { table, confChanges } = requests;

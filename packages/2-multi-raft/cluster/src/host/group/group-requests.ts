@@ -34,6 +34,7 @@ export interface RequestingGroup {
   readonly limits: GroupLimits;
   readonly ticks: number;
   readonly host: RequestsHost;
+  readonly isBacklogFull: boolean;
   refusal(): FlotillaError | undefined;
   wake(): void;
   unquiesceAndWakeLeader(): void;
@@ -66,7 +67,8 @@ export class GroupRequests {
   readonly #random: () => number;
   readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
-  #isPaused = false;
+  /** One token for each caller of `pauseProposals`. */
+  #pauses: object[] = [];
   #readsNeedQuorum = false;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
@@ -145,6 +147,8 @@ export class GroupRequests {
     if (this.proposalsPending >= limits.proposalsPendingMax) {
       return overloaded(`proposals pending in group ${this.#group.id}`, limits.proposalsPendingMax);
     }
+    if (this.#group.isBacklogFull)
+      return overloaded(`entries that wait for the state machine of group ${this.#group.id}`, this.proposalsPending);
     if (this.#queue.size > 0 && this.#queue.bytes + command.length > limits.proposalBytesQueuedMax) {
       return overloaded(`bytes of proposals queued in group ${this.#group.id}`, limits.proposalBytesQueuedMax);
     }
@@ -166,22 +170,23 @@ export class GroupRequests {
   }
 
   /**
-   * Keeps further proposals in the queue, until `releaseProposals` or the end of this leadership. Returns the index of
-   * the last entry before them.
+   * Keeps further proposals in the queue, until all who have paused them call `release`, or this leadership ends.
+   * `lastIndex` is that of the last entry before them.
    *
    * @throws {FlotillaError} NotLeader, or the group's refusal
    */
-  pauseProposals(): number {
+  pauseProposals(): { readonly lastIndex: number; readonly release: () => void } {
     const refusal = this.#group.refusal() ?? this.#refuseUnlessLeader();
     if (refusal !== undefined) throw refusal;
-    this.#isPaused = true;
-    return this.#group.raw.lastIndex;
+    const pause = {};
+    this.#pauses.push(pause);
+    const release = (): void => this.#keepPauses(this.#pauses.filter((other) => other !== pause));
+    return { lastIndex: this.#group.raw.lastIndex, release };
   }
 
-  releaseProposals(): void {
-    if (!this.#isPaused) return;
-    this.#isPaused = false;
-    this.#group.wake();
+  #keepPauses(pauses: object[]): void {
+    if (pauses.length < this.#pauses.length) this.#group.wake();
+    this.#pauses = pauses;
   }
 
   /** Has a quorum confirm the reads of the next turn, also where a lease would trust the clock. */
@@ -260,7 +265,7 @@ export class GroupRequests {
 
   /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isPaused && !this.#isTransferring) this.#propose();
+    if (this.#queue.size > 0 && this.#pauses.length === 0 && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#requestReadIndex();
   }
@@ -371,7 +376,7 @@ export class GroupRequests {
     this.confChanges.failAll(unknown);
     this.reads.failUnconfirmed(() => this.notLeader());
     // A proposal that was computed in this term must not wait for a later leadership.
-    this.releaseProposals();
+    this.#keepPauses([]);
     if (raw.leader !== 0 && raw.leader !== raw.id) this.transfers.completeAll(raw.leader);
   }
 

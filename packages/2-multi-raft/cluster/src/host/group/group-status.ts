@@ -29,6 +29,8 @@ export interface GroupStatus {
   readonly quiescent: boolean;
   /** Why the group stopped: its state machine threw, or an invariant was violated. Undefined while it runs. */
   readonly stopped: string | undefined;
+  /** Present while an asynchronous `apply`, or a `query` before it, has not ended for 20 election timeouts. */
+  readonly stuck?: true;
   /** The configuration as of the applied index, in full. */
   readonly confState: ConfState;
 }

@@ -25,8 +25,10 @@ import type { GroupLimits, GroupTiming } from './group-options.js';
 import { GroupRequests, type RequestsHost } from './group-requests.js';
 import type { UnfitLeaders } from './leader-wishes.js';
 import { LostLog } from './lost-log.js';
+import { type MachineTurns, turnsOf } from './machine-turns.js';
 import { isQuiesceMessage, Quiescence } from './quiescence.js';
 import { ReadLease } from './read-lease.js';
+import { handOverIfStuck, isBacklogFull } from './slow-machine.js';
 
 /** `stopped`: the group failed. `removed`: it was dropped from this node. `shutdown`: the whole loop has stopped. */
 export type GroupState = 'running' | 'stopped' | 'removed' | 'shutdown';
@@ -57,6 +59,7 @@ export class Group {
   readonly raw: RawNode;
   readonly log: GroupLog;
   readonly machine: StateMachine;
+  readonly turns: MachineTurns;
   readonly requests: GroupRequests;
   readonly delivery: CommittedDelivery;
   readonly elections: Elections;
@@ -71,7 +74,7 @@ export class Group {
   /** Set while the replica may have forgotten promises; see `CopiedFolder`. */
   copied: CopiedReplica | undefined;
   readonly host: GroupOwner;
-  readonly #timing: GroupTiming;
+  readonly timing: GroupTiming;
   readonly #tickMs: number;
   readonly #lostLog: LostLog;
   readonly #commitAtOpen: number;
@@ -96,9 +99,10 @@ export class Group {
     this.nodeId = options.nodeId;
     this.log = log;
     this.machine = options.machine;
+    this.turns = turnsOf(options.machine);
     this.limits = limits;
     this.host = host;
-    this.#timing = timing;
+    this.timing = timing;
     this.#tickMs = options.tickMs;
     this.watermark = options.watermark ?? new AppliedWatermark(log.snapshotMark?.index ?? 0);
     this.raw = groupCore(options);
@@ -148,6 +152,11 @@ export class Group {
   /** Whether it has yet to apply entries that were committed when it was opened. */
   get isReplaying(): boolean {
     return this.appliedIndex < this.#commitAtOpen;
+  }
+
+  /** See `isBacklogFull`. */
+  get isBacklogFull(): boolean {
+    return isBacklogFull(this);
   }
 
   get isLeader(): boolean {
@@ -203,7 +212,8 @@ export class Group {
     try {
       this.#tick++;
       if (this.copied?.hearsLeader !== true) this.quiescence.tick();
-      if (this.requests.needsTicks) this.requests.ticked(this.#timing.electionTicks, this.#tickMs);
+      if (this.requests.needsTicks) this.requests.ticked(this.timing.electionTicks, this.#tickMs);
+      handOverIfStuck(this);
       if (this.raw.hasReady() || this.quiescence.hasOutgoing || this.raw.quiesced !== this.#wasQuiescent) this.wake();
     } catch (error) {
       this.fail(error);
@@ -215,6 +225,8 @@ export class Group {
     if (this.#state !== 'running') return 'ok';
     try {
       if (this.copied?.withholds(received) === true || this.elections.withholdsVote(received)) return 'ok';
+      // The leader takes the entries for lost, and sends them again.
+      if (received.type === MessageType.App && this.isBacklogFull) return 'ok';
       const message = isQuiesceMessage(received) ? this.quiescence.receive(received) : received;
       if (message === undefined) return 'ok';
       const wasQuiescent = this.raw.quiesced;
@@ -406,6 +418,7 @@ export class Group {
     this.#failedWhile = doing;
     // If a majority stops at this command, nobody can tell this replica after a kill that it is committed.
     if (this.hasFailedState) this.host.persistCommit(this.id);
+    this.turns.cancel(groupStopped(this.id, failure, doing));
     this.delivery.clear();
     this.requests.failAll(
       () => groupStopped(this.id, failure, doing),
@@ -423,10 +436,11 @@ export class Group {
     }
     this.#state = state;
     this.#closedBy = cause;
-    this.delivery.clear();
     const why =
       state === 'removed' ? `group ${this.id} was dropped from this node` : (cause?.message ?? 'the node stops');
     const refuse = (): FlotillaError => this.refusal() ?? shutdownBeforeAppend(`a request to group ${this.id}`);
+    this.turns.cancel(refuse());
+    this.delivery.clear();
     this.requests.failAll(refuse, (index) => outcomeUnknown(this.id, index, why, cause));
     if (state === 'removed') this.watermark.gone();
     else this.watermark.shutdown(refuse);

@@ -1,6 +1,12 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, isBytes, isError, shown } from '@flotilla/errors/internal';
-import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { invalidArgument, isBytes, isError, limitExceeded, shown } from '@flotilla/errors/internal';
+import type { Command, PinnedSnapshot, RunningQuery, StateMachine } from '../state-machine.js';
+import { isThenable } from './machine-turns.js';
+
+/** The largest answer to a query, and the largest result of a command, in bytes. */
+export const ANSWER_BYTES_MAX: number = 128 * 1_048_576;
+
+type Results = readonly Uint8Array[];
 
 /** A state machine that keeps its state on disk. */
 export type DiskMachine = StateMachine & Required<Pick<StateMachine, 'open' | 'checkpoint' | 'close'>>;
@@ -20,8 +26,22 @@ export function isOnDisk(machine: StateMachine): machine is DiskMachine {
  *
  * @throws what `apply` throws, or a TypeError that says what it must return
  */
-export function applyChecked(machine: StateMachine, commands: readonly Command[]): readonly Uint8Array[] {
+export function applyChecked(machine: StateMachine, commands: readonly Command[]): Results | Promise<Results> {
   const results = machine.apply(machine.leavesCommandsUnchanged === true ? commands : commands.map(copyOf));
+  if (!isThenable(results)) return checkedResults(results, commands);
+  return Promise.resolve(results).then((awaited) => checkedResults(awaited, commands));
+}
+
+/** The same, where a machine must not return a promise. */
+export function applyAtOnce(machine: StateMachine, commands: readonly Command[]): Results {
+  const results = applyChecked(machine, commands);
+  if (!isThenable(results)) return results;
+  // The error below stops the caller, whatever becomes of the promise.
+  results.catch(() => undefined);
+  throw new TypeError('apply must be synchronous here, and returned a promise');
+}
+
+function checkedResults(results: Results, commands: readonly Command[]): Results {
   const badResult = (what: string): TypeError =>
     new TypeError(`apply must return an array with one Uint8Array for each command, and returned ${what}`);
   if (!(Array.isArray(results) as boolean)) throw badResult(shown(results));
@@ -50,18 +70,40 @@ export function refusalOf(machine: StateMachine, command: Uint8Array): FlotillaE
 }
 
 /** Answers a query. @throws a FlotillaError, which can travel to another node */
-export function queryChecked(machine: StateMachine, question: Uint8Array): Uint8Array {
-  try {
-    if (machine.query === undefined) throw new TypeError('it has no method query');
-    const answer: unknown = machine.query(question);
-    // The answer may be part of the state, which the caller must not be able to change.
-    if (isBytes(answer)) return new Uint8Array(answer);
-    throw new TypeError(`query must return a Uint8Array, and returned ${shown(answer)}`);
-  } catch (cause) {
+export function queryChecked(
+  machine: StateMachine,
+  question: Uint8Array,
+  context: RunningQuery,
+): Uint8Array | Promise<Uint8Array> {
+  const refuse = (cause: unknown): never => {
+    // An engine has errors of its own for an aborted read. The caller should ask again.
+    context.signal.throwIfAborted();
     if (isFlotillaError(cause)) throw cause;
     const reason = isError(cause) ? cause.message : shown(cause);
     throw invalidArgument('question', reason, { message: `the state machine refused the query: ${reason}`, cause });
+  };
+  try {
+    if (machine.query === undefined) throw new TypeError('it has no method query');
+    const answer = machine.query(question, context);
+    if (!isThenable(answer)) return checkedAnswer(answer);
+    // A query that has ended early may have only a part of its answer.
+    const ifWhole = (awaited: unknown): Uint8Array => (context.signal.throwIfAborted(), checkedAnswer(awaited));
+    return Promise.resolve(answer).then(ifWhole).catch(refuse);
+  } catch (cause) {
+    return refuse(cause);
   }
+}
+
+function checkedAnswer(answer: unknown): Uint8Array {
+  if (!isBytes(answer)) throw new TypeError(`query must return a Uint8Array, and returned ${shown(answer)}`);
+  if (answer.length > ANSWER_BYTES_MAX) throw answerTooLarge(answer);
+  // The answer may be part of the state, which the caller must not be able to change.
+  return new Uint8Array(answer);
+}
+
+export function answerTooLarge({ length }: Uint8Array): FlotillaError {
+  const message = `the state machine has answered with ${length} bytes, and ${ANSWER_BYTES_MAX} are allowed`;
+  return limitExceeded('bytes of an answer', ANSWER_BYTES_MAX, length, message);
 }
 
 /**

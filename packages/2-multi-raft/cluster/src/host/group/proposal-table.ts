@@ -1,5 +1,6 @@
-import { FlotillaError, invariant } from '@flotilla/errors';
+import { FlotillaError, invariant, withOutcome } from '@flotilla/errors/internal';
 import type { ProposalSink } from './completion-sink.js';
+import { ANSWER_BYTES_MAX, answerTooLarge } from './machine-checks.js';
 
 const FIRST_CAPACITY = 16;
 const NOTHING = new Float64Array(0);
@@ -52,8 +53,9 @@ export class ProposalTable {
     if (at < 0) return;
     const sink = this.#sinkOf(at);
     const slot = this.#slots[at] as number;
-    if (this.#terms[at] === term) sink.applied(slot, this.#group, index, term, result);
-    else sink.failed(slot, this.#replaced(index, term));
+    if (this.#terms[at] !== term) sink.failed(slot, this.#replaced(index, term));
+    else if (result.length <= ANSWER_BYTES_MAX) sink.applied(slot, this.#group, index, term, result);
+    else sink.failed(slot, withOutcome(answerTooLarge(result), 'unknown'));
   }
 
   /** An empty entry or a conf change was applied at (index, term), so no proposal can be applied there. */

@@ -5,6 +5,7 @@ import { storageCorrupt } from '../errors.js';
 import { GroupLog } from '../group/group-log.js';
 import type { Group } from '../group/group.js';
 import { applyChecked, type DiskMachine, isOnDisk } from '../group/machine-checks.js';
+import { innerOf, turnsOf } from '../group/machine-turns.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
 import { checkReplaceable, recoverOnDisk } from '../snapshot/disk-recovery.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
@@ -130,20 +131,15 @@ async function replaceOnDisk(
 /**
  * Applies the commands between the log's snapshot and `last`, in short steps. Each returns whether another must follow.
  */
-function replaySteps(stopped: Group, machine: StateMachine, log: GroupLog, last: number): () => boolean {
+function replaySteps(stopped: Group, machine: StateMachine, log: GroupLog, last: number): () => Promise<boolean> {
   const { applyEntriesMax, applyBytesMax } = stopped.limits;
   let next = (log.snapshotMark?.index ?? 0) + 1;
-  return () => {
+  return async () => {
     const entries = log.entries(next, Math.min(last + 1, next + Math.min(applyEntriesMax, REPLAY_STEP)), applyBytesMax);
     invariant(typeof entries !== 'string', () => `the log of group ${stopped.id} lacks entry ${next}`);
     const commands = entries.filter(({ type, data }) => type === EntryType.Normal && data.length > 0);
-    if (commands.length > 0) applyChecked(machine, commands);
+    if (commands.length > 0) await turnsOf(machine).alone(() => applyChecked(machine, commands));
     next += entries.length;
     return next <= last && stopped.hasFailedState;
   };
-}
-
-/** A node with a single group has only one state machine, which may get a new wrapper. */
-function innerOf(machine: StateMachine): unknown {
-  return 'inner' in machine ? machine.inner : machine;
 }

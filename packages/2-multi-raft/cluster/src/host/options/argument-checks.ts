@@ -5,6 +5,7 @@ import {
   checkUnknownOptions,
   DURATION,
   FUNCTION,
+  invalidArgument,
   type KnownOptions,
   record,
   type Rules,
@@ -57,4 +58,10 @@ export function checkedProposal(command: Uint8Array, options: unknown, known: Kn
 export function checkStateMachine(argument: string, machine: unknown): void {
   const methods = record(argument, machine);
   for (const name of ['apply', 'snapshot', 'restore']) check(`${argument}.${name}`, methods[name], FUNCTION);
+  // A machine in memory may use these names for something else, but hardly `checkpoint` with one of the others.
+  const has = (name: string): boolean => FUNCTION.holds(methods[name]);
+  if (has('checkpoint') && has('open') !== has('close')) {
+    const reason = 'is missing: a machine on disk needs open, checkpoint and close';
+    throw invalidArgument(`${argument}.${has('open') ? 'close' : 'open'}`, reason);
+  }
 }

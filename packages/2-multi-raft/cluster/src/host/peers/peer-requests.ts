@@ -1,4 +1,14 @@
-import { ByteReader, ByteWriter, type Codec, concat, MalformedBytes } from '@flotilla/bytes/internal';
+import {
+  blob,
+  ByteReader,
+  ByteWriter,
+  type Codec,
+  concat,
+  encode,
+  MalformedBytes,
+  struct,
+  varint,
+} from '@flotilla/bytes/internal';
 import {
   decodeError,
   encodeError,
@@ -9,10 +19,12 @@ import {
   toFlotillaError,
   unauthorized,
   unexpectedResponse,
+  withOutcome,
 } from '@flotilla/errors/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { RemoteIdentity } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
+import { HeldResponses, WHOLE_BYTES_MAX } from './held-responses.js';
 import type { EpochMark, PeerEvent } from './peer-network.js';
 
 /** Numbers of the kinds of request between nodes, on the wire: stable, and never reused, also where a row has gone. */
@@ -81,6 +93,8 @@ export const RequestId = {
   EraseQuota: 122,
   TenantKeptPages: 123,
   TenantRollout: 124,
+  QueryLeader: 125,
+  NextPiece: 126,
 } as const;
 
 export interface RequestSender {
@@ -128,7 +142,19 @@ export interface CallOptions {
 const VERSION = 1;
 const OK = 0;
 const FAILED = 1;
+/** The response is large, and this one only names it. */
+const HELD = 2;
 const ANSWER_BYTES_MIN = 2;
+/** The largest response that an asker fetches, in bytes. */
+const RESPONSE_BYTES_MAX = 256 * 1_048_576;
+
+const HELD_RESPONSE = struct({ id: varint, bytes: varint });
+const NEXT_PIECE: RequestKind<number, Uint8Array> = {
+  id: RequestId.NextPiece,
+  name: 'next piece of an answer',
+  question: varint,
+  answer: blob(),
+};
 
 /**
  * Typed requests between nodes. A request has a version, its kind, the sender's cluster epoch and a body. A response
@@ -141,8 +167,12 @@ export class PeerRequests {
     (reader: ByteReader, epoch: number, from: RequestSender, signal: AbortSignal) => Promise<Uint8Array>
   >();
 
+  readonly #held: HeldResponses;
+
   constructor(options: PeerRequestsOptions) {
     this.#options = options;
+    this.#held = new HeldResponses(options.runtime);
+    this.handle(NEXT_PIECE, async (id) => this.#held.next(id));
   }
 
   /** Answers requests of a kind from now on. */
@@ -157,7 +187,10 @@ export class PeerRequests {
       writer.u8(VERSION);
       writer.u8(OK);
       kind.answer.write(writer, answer);
-      return writer.take();
+      const response = writer.take();
+      if (response.length <= WHOLE_BYTES_MAX) return response;
+      const held = { id: this.#held.hold(response), bytes: response.length };
+      return concat([Uint8Array.of(VERSION, HELD), encode(HELD_RESPONSE, held)]);
     });
   }
 
@@ -195,7 +228,19 @@ export class PeerRequests {
     const bytes = await withDeadline(this.#options.runtime, { ms, signal: options.signal, expired }, (signal) =>
       send(writer.take(), signal),
     );
-    return readAnswer(bytes, name, kind);
+    if (bytes[1] !== HELD) return readAnswer(bytes, name, kind);
+    const held = readBody(bytes, name, { name: kind.name, answer: HELD_RESPONSE });
+    if (held.bytes > RESPONSE_BYTES_MAX) throw unexpected(name, kind.name, `${held.bytes} bytes`);
+    const whole = new ByteWriter(held.bytes);
+    while (whole.length < held.bytes) {
+      // The request has been carried out, whatever keeps its answer away.
+      const piece = await this.ask(send, name, NEXT_PIECE, held.id, options).catch((error: unknown) => {
+        throw withOutcome(toFlotillaError(error), 'unknown');
+      });
+      if (piece.length === 0) throw unexpected(name, kind.name, 'an empty piece');
+      whole.raw(piece);
+    }
+    return readAnswer(whole.take(), name, kind);
   }
 
   /** Answers a request that arrived. Never rejects. */
@@ -233,6 +278,10 @@ function readAnswer<Q, A>(bytes: Uint8Array, name: string, kind: RequestKind<Q, 
     throw unexpected(name, kind.name, `an invalid answer of ${bytes.length} bytes`);
   }
   if (status === FAILED) throw decodeError(bytes.subarray(ANSWER_BYTES_MIN));
+  return readBody(bytes, name, kind);
+}
+
+function readBody<A>(bytes: Uint8Array, name: string, kind: Pick<RequestKind<never, A>, 'name' | 'answer'>): A {
   try {
     const reader = new ByteReader(bytes, ANSWER_BYTES_MIN);
     const answer = kind.answer.read(reader);

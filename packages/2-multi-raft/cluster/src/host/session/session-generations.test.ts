@@ -5,22 +5,26 @@ import { ANY_VSHARD, CallerSession, encodeSessionEnvelope } from '@flotilla/wire
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeSplitCommand } from '../split/split-command.js';
-import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
+import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { ENDED_SESSIONS_MAX, encodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
 
+interface Synchronous extends StateMachine {
+  apply(commands: readonly Command[]): Uint8Array[];
+}
+
 const NO_STATE: PinnedSnapshot = { async *read() {}, release: () => undefined };
 
 /** A group with room for two sessions. All groups of a test write the commands that they apply into one list. */
 class Group {
-  readonly machine: SessionStateMachine;
+  readonly machine: SessionStateMachine<Synchronous>;
   readonly applied: string[];
   #index = 0;
 
   constructor(applied: string[] = [], limits: Partial<SessionLimits> = {}) {
-    const inner: StateMachine = {
+    const inner: Synchronous = {
       apply: (commands) => commands.map(({ data }) => Uint8Array.of(applied.push(data.join('.')))),
       snapshot: () => NO_STATE,
       fork: () => ({ ...NO_STATE, handOver: () => true }),

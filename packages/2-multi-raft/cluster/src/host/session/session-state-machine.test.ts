@@ -9,6 +9,8 @@ import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
 import * as fc from 'fast-check';
 
+type Sessions = SessionStateMachine<Counter>;
+
 /** Counts: each command adds one; its result is the text and the count. */
 class Counter implements StateMachine {
   count = 0;
@@ -58,7 +60,7 @@ function register(client: number, vshard = 7): SessionEnvelope {
 }
 
 class Log {
-  readonly machine: SessionStateMachine;
+  readonly machine: Sessions;
   readonly inner = new Counter();
   index = 0;
 
@@ -82,7 +84,7 @@ function shown(result: Uint8Array): string {
   }
 }
 
-async function copyOf(machine: SessionStateMachine, limits: Partial<SessionLimits> = {}): Promise<SessionStateMachine> {
+async function copyOf(machine: Sessions, limits: Partial<SessionLimits> = {}): Promise<Sessions> {
   const pinned = machine.snapshot();
   const pieces: Uint8Array[] = [];
   for await (const piece of pinned.read()) pieces.push(piece);
@@ -339,7 +341,7 @@ test('the state does not depend on how the log is cut into batches, nor on snaps
         }
         expect(pieces.map(shown)).toEqual(results.map(shown));
         expect((cut.inner as Counter).applied).toEqual((whole.inner as Counter).applied);
-        const state = (machine: SessionStateMachine): unknown =>
+        const state = (machine: Sessions): unknown =>
           [...machine.sessions.all()].map(({ clientId: id, acknowledged, highest, results: kept }) => [
             id[0],
             acknowledged,

@@ -1,9 +1,11 @@
 import { encode, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire/internal';
-import { applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
+import { applyAtOnce, applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
 import type { Erasable } from '../erasable.js';
+import { isThenable } from '../group/machine-turns.js';
+import { checkStateMachine } from '../options/argument-checks.js';
 import type { RunningAhead } from '../running-ahead.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
@@ -32,6 +34,8 @@ const TRIM_EVERY = 64;
 /** The highest first byte of a session envelope that this version knows. */
 const FORMAT_MAX = 6;
 
+type Results = readonly Uint8Array[];
+
 /** How to handle the pending result of a wrapped command. */
 interface Pending {
   /** Position in the array of results. */
@@ -58,7 +62,7 @@ interface Repeated {
  * The entries of a split go to `GroupSplits`. The child gets the sessions that it may need, and later commands for its
  * vShards get WrongOwner here.
  */
-export class SessionStateMachine implements StateMachine {
+export class SessionStateMachine<Inner extends StateMachine = StateMachine> implements StateMachine {
   /** @internal */
   readonly leavesCommandsUnchanged = true;
   readonly inner: StateMachine;
@@ -73,11 +77,15 @@ export class SessionStateMachine implements StateMachine {
   #pending: Pending[] = [];
   #repeated: Repeated[] = [];
 
-  constructor(inner: StateMachine, limits: Partial<SessionLimits> = {}) {
+  /** @throws {FlotillaError} InvalidArgument if the methods of the machine do not fit together */
+  constructor(inner: Inner, limits: Partial<SessionLimits> = {}) {
+    checkStateMachine('machine', inner);
     this.inner = inner;
     this.#table = new SessionTable({ ...DEFAULT_SESSION_LIMITS, ...limits });
     this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
     if (!isOnDisk(inner)) return;
+    if (inner.fork !== undefined && inner.runningAhead === undefined)
+      throw invalidArgument('machine.fork', 'the groups of a machine on disk are not split, so remove this method');
     this.open = (replica) => this.#open(inner, replica);
     this.checkpoint = async (record) => {
       const store = inner.runningAhead?.pinCheckpoint() ?? ((bytes: Uint8Array) => inner.checkpoint(bytes));
@@ -87,8 +95,6 @@ export class SessionStateMachine implements StateMachine {
   }
 
   async #open(inner: DiskMachine, replica: Parameters<DiskMachine['open']>[0]): Promise<Uint8Array | undefined> {
-    if (inner.fork !== undefined && inner.runningAhead === undefined)
-      throw new TypeError('a machine on disk cannot be split, so it must not have fork');
     const stored = await inner.open(replica);
     if (!isBytes(stored)) return stored;
     const { record, ...sessions } = await readCheckpoint(stored, this.#table.limits);
@@ -178,44 +184,44 @@ export class SessionStateMachine implements StateMachine {
     }
   }
 
-  apply(commands: readonly Command[]): readonly Uint8Array[] {
-    const results: Uint8Array[] = commands.map(() => EMPTY_RESULT);
-    for (let at = 0; at < commands.length; at++) {
-      const command = commands[at];
-      if (command === undefined) continue;
-      this.#trimAt(command.index, results);
+  /** It is synchronous if the wrapped machine is. */
+  apply(
+    commands: readonly Command[],
+  ): ReturnType<Inner['apply']> extends readonly Uint8Array[]
+    ? readonly Uint8Array[]
+    : readonly Uint8Array[] | Promise<readonly Uint8Array[]> {
+    const results = commands.map(() => EMPTY_RESULT);
+    return this.#applyFrom(0, commands, results) as ReturnType<SessionStateMachine<Inner>['apply']>;
+  }
+
+  /** Goes on at the same command once an asynchronous machine has answered. */
+  #applyFrom(first: number, commands: readonly Command[], results: Uint8Array[]): Results | Promise<Results> {
+    for (let at = first; at < commands.length; at++) {
+      const command = commands[at] as Command;
+      const trims = Math.floor(command.index / TRIM_EVERY) !== Math.floor(this.#lastIndex / TRIM_EVERY);
       const split = decodeSplitCommand(command.data);
       const joint = decodeJointEnvelope(command.data);
-      if (joint !== undefined) {
-        this.#flush(results);
-        results[at] = okResult(this.#applyJoint(command, joint));
-      } else if (split === undefined) {
-        this.#enqueue(command, at, results);
-      } else {
-        // A fork must include all earlier commands and their results.
-        this.#flush(results);
-        this.#splits.apply(split);
-      }
+      const erased = decodeResultErasure(command.data);
+      // These steps need the results of all earlier commands.
+      const flushing = trims || (split ?? joint ?? erased) !== undefined ? this.#flush(results) : undefined;
+      if (flushing !== undefined) return flushing.then(() => this.#applyFrom(at, commands, results));
+      this.#lastIndex = command.index;
+      if (trims) this.#table.trim();
+      if (joint !== undefined) results[at] = okResult(this.#applyJoint(command, joint));
+      else if (split !== undefined) this.#splits.apply(split);
+      else if (erased !== undefined) eraseResults(this.#table, erased);
+      else this.#enqueue(command, at, results);
     }
-    this.#flush(results);
-    return results;
+    return this.#flush(results)?.then(() => results) ?? results;
   }
 
   #applyJoint({ index, term }: Command, { requests, command: data }: JointEnvelope): Uint8Array {
     let result = NOT_NEW;
     applyTogether(this.#table, requests, () => {
-      [result = NOT_NEW] = applyChecked(this.inner, [{ index, term, data }]);
+      [result = NOT_NEW] = applyAtOnce(this.inner, [{ index, term, data }]);
       return result.length === 0;
     });
     return result;
-  }
-
-  #trimAt(index: number, results: Uint8Array[]): void {
-    const passes = Math.floor(index / TRIM_EVERY) !== Math.floor(this.#lastIndex / TRIM_EVERY);
-    this.#lastIndex = index;
-    if (!passes) return;
-    this.#flush(results);
-    this.#table.trim();
   }
 
   /** Moves the sessions of the vShards or keyspaces that leave into the child's first state. */
@@ -238,11 +244,6 @@ export class SessionStateMachine implements StateMachine {
   #enqueue(command: Command, at: number, results: Uint8Array[]): void {
     const next = decodeNextGeneration(command.data);
     if (next !== undefined) return this.#table.generations.replace(next.from, next.to);
-    const erased = decodeResultErasure(command.data);
-    if (erased !== undefined) {
-      this.#flush(results);
-      return eraseResults(this.#table, erased);
-    }
     const envelope = decode(command);
     if (envelope.kind === 'malformed') {
       results[at] = failedResult(envelope.error);
@@ -287,11 +288,11 @@ export class SessionStateMachine implements StateMachine {
     this.#run.push({ index: command.index, term: command.term, data: envelope.command });
   }
 
-  /** Applies the gathered commands to the wrapped machine in one call. */
-  #flush(results: Uint8Array[]): void {
+  /** Applies the gathered commands to the wrapped machine in one call. Returns a promise only if that does. */
+  #flush(results: Uint8Array[]): Promise<void> | undefined {
     invariant(this.#pending.length === this.#run.length, 'each gathered command has a place for its result');
     invariant(this.#run.length > 0 || this.#repeated.length === 0, 'a retry waits only for a gathered command');
-    if (this.#run.length === 0) return;
+    if (this.#run.length === 0) return undefined;
     const run = this.#run;
     const pending = this.#pending;
     const repeated = this.#repeated;
@@ -299,6 +300,12 @@ export class SessionStateMachine implements StateMachine {
     this.#pending = [];
     this.#repeated = [];
     const inner = applyChecked(this.inner, run);
+    if (isThenable(inner)) return inner.then((awaited) => this.#store(awaited, pending, repeated, results));
+    this.#store(inner, pending, repeated, results);
+    return undefined;
+  }
+
+  #store(inner: Results, pending: readonly Pending[], repeated: readonly Repeated[], results: Uint8Array[]): void {
     const bySession = repeated.length > 0 ? new Map<Session, Map<number, Uint8Array>>() : undefined;
     for (let k = 0; k < pending.length; k++) {
       const { at, session, sequence } = pending[k] as Pending;

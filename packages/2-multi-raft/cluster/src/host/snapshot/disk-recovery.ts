@@ -4,12 +4,26 @@ import { storageCorrupt } from '../errors.js';
 import type { DiskMachine } from '../group/machine-checks.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
 import { replayCommands } from '../log/replay.js';
-import type { DiskStates, OpenedState } from './disk-states.js';
+import type { CheckpointRecord } from './checkpoint-record.js';
 
 const FOREIGN = 'belongs to another replica';
 
+/** What a machine has found in its folder. */
+export interface OpenedState {
+  readonly folder: string;
+  /** Undefined if the state has no checkpoint. */
+  readonly record: CheckpointRecord | undefined;
+  /** Whether this replica has written the checkpoint. */
+  readonly isOwn: boolean;
+}
+
 /** The part of `DiskStates` that a recovery uses. */
-export type RecoveryDisk = Pick<DiskStates, 'open' | 'restore' | 'checkpointAt' | 'doubtCheckpoint'>;
+export interface RecoveryDisk {
+  open(group: number, machine: DiskMachine): Promise<OpenedState>;
+  restore(snapshot: StoredSnapshot, machine: DiskMachine): Promise<void>;
+  checkpointAt(group: number, mark: SnapshotMark): Promise<void>;
+  doubtCheckpoint(group: number): void;
+}
 
 /**
  * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
@@ -35,8 +49,7 @@ export async function recoverOnDisk(
     await disk.restore(stored, machine);
     return plan;
   }
-  const isForeign = opened.record !== undefined && !opened.isOwn;
-  if (isForeign) throw unusable(group, opened, needed);
+  checkNotForeign(group, opened);
   const reached = own?.index ?? 0;
   if (found?.snapshotMark === undefined || reached >= needed) {
     const plan = planRecovery(group, found, own);
@@ -50,9 +63,14 @@ export async function recoverOnDisk(
   // The state is older than the log's mark, such as a copy that was put back.
   const missed = (found.packed ?? found.entries).slice().filter(({ index }) => index > reached && index <= needed);
   if (missed.length < needed - reached) throw unusable(group, opened, needed);
-  replayCommands(machine, missed);
+  await replayCommands(machine, missed);
   await disk.checkpointAt(group, found.snapshotMark);
   return planRecovery(group, found, found.snapshotMark);
+}
+
+/** @throws StorageCorrupt if the folder has the state of another replica */
+export function checkNotForeign(group: number, opened: OpenedState): void {
+  if (opened.record !== undefined && !opened.isOwn) throw unusable(group, opened, 0);
 }
 
 /**

@@ -1,26 +1,21 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { invalidConfig, isBytes, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
-import { delay } from '@flotilla/runtime';
+import { delay, withDeadline } from '@flotilla/runtime';
 import type { MachineFolders, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { type DiskMachine, isOnDisk } from '../group/machine-checks.js';
+import { turnsOf } from '../group/machine-turns.js';
 import { appliedMark } from './applied-mark.js';
-import { CHECKPOINT_RECORD, type CheckpointRecord } from './checkpoint-record.js';
+import { CHECKPOINT_RECORD } from './checkpoint-record.js';
+import { checkNotForeign, type OpenedState } from './disk-recovery.js';
 import { restoreInAttempts, restoreMachine } from './restore-machine.js';
 import type { SnapshotContext } from './snapshot-files.js';
 
 /** Pause before an installation is repeated on a full disk, in ms. */
 const FULL_DISK_PAUSE_MS = 2_000;
-
-/** What a machine has found in its folder. */
-export interface OpenedState {
-  readonly folder: string;
-  /** Undefined if the state has no checkpoint. */
-  readonly record: CheckpointRecord | undefined;
-  /** Whether this replica has written the checkpoint. */
-  readonly isOwn: boolean;
-}
+/** How long a checkpoint waits for the leader's log to be applied, and `close` for a call that has not ended, in ms. */
+const WAIT_MS = 5_000;
 
 /**
  * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on
@@ -72,6 +67,8 @@ export class DiskStates {
     const { owner, signal } = this.#context;
     await this.#close(group);
     signal.throwIfAborted();
+    if (!turnsOf(machine).isFree)
+      throw notReady(`the state machine of group ${group} is still busy with an earlier call`);
     if (this.#owned.get(group) !== 'new') this.#owned.delete(group);
     const folder = await this.requireFolders().open(group);
     this.#open.set(group, machine);
@@ -86,9 +83,18 @@ export class DiskStates {
     return { folder, record, isOwn };
   }
 
-  /** Opens a machine on an empty folder. What was in it is set aside, unless it is known to be the replica's own. */
+  /**
+   * Opens a machine on an empty folder. What was in it is set aside, unless it is known to be the replica's own.
+   *
+   * @throws StorageCorrupt if it has the state of another replica, and the storage cannot set that aside
+   */
   openEmpty(group: number, machine: DiskMachine): Promise<OpenedState> {
     return this.#turns.run(group, async () => {
+      const folders = this.requireFolders();
+      if (!this.#owned.has(group) && folders.setAside === undefined && (await folders.list()).includes(group)) {
+        checkNotForeign(group, await this.#openMachine(group, machine));
+        this.#owned.set(group, 'new');
+      }
       await this.#clear(group);
       this.#owned.set(group, 'new');
       return this.#openMachine(group, machine);
@@ -126,24 +132,37 @@ export class DiskStates {
     return this.#turns.run(group.id, async () => {
       const refusal = group.refusal();
       if (refusal !== undefined) throw refusal;
-      const mark = appliedMark(group);
       if (group.machine.runningAhead !== undefined) {
+        const mark = appliedMark(group);
         group.delivery.bytesSinceSnapshot = 0;
         const steps = [this.#storeRunning(group, mark), withState?.(mark)];
         await Promise.allSettled(steps);
         await Promise.all(steps);
         return mark;
       }
-      group.delivery.isPaused = true;
+      // Reads wait for all that is committed. They go on only if nothing is committed while the delivery is paused.
+      group.flushRequests();
+      const pause = group.isLeader ? group.requests.pauseProposals() : undefined;
+      let mark: SnapshotMark;
       try {
+        if (pause !== undefined && pause.lastIndex > group.appliedIndex)
+          await this.#atMost((signal) => group.watermark.wait(pause.lastIndex, signal));
+        mark = await group.turns.alone(() => pauseDelivery(group));
         await this.#storeRunning(group, mark);
       } finally {
+        pause?.release();
         resume(group);
       }
       group.delivery.bytesSinceSnapshot = 0;
       await withState?.(mark);
       return mark;
     });
+  }
+
+  /** Waits for something that may never come, and that the caller can do without. */
+  async #atMost(wait: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    const deadline = { ms: WAIT_MS, expired: () => notReady('the wait has ended') };
+    await withDeadline(this.#context.runtime, deadline, wait).catch(() => undefined);
   }
 
   async #storeRunning(group: Group, mark: SnapshotMark): Promise<void> {
@@ -207,10 +226,10 @@ export class DiskStates {
     const { machineFolders: folders, groups, signal } = this.#context;
     await this.#close(group);
     signal.throwIfAborted();
-    if (this.#owned.has(group) || folders?.setAside === undefined) {
+    if (this.#owned.has(group)) {
       await folders?.remove(group);
     } else {
-      const path = await folders.setAside(group);
+      const path = await folders?.setAside?.(group);
       if (path !== undefined) groups.set.observers.filesSetAside(group, path);
     }
     this.#owned.delete(group);
@@ -221,7 +240,9 @@ export class DiskStates {
   checkpointLast(groups: Iterable<Group>): void {
     for (const group of groups) {
       if (!isOnDisk(group.machine) || group.state !== 'running' || group.delivery.isInstalling) continue;
-      if (group.appliedIndex === (group.log.snapshotMark?.index ?? 0)) continue;
+      // In the middle of a batch, the state has no index.
+      if (group.appliedIndex === (group.log.snapshotMark?.index ?? 0) || group.delivery.triedIndex > group.appliedIndex)
+        continue;
       this.checkpointAt(group.id, appliedMark(group)).catch(this.#context.failed);
     }
   }
@@ -253,13 +274,24 @@ export class DiskStates {
   async #close(group: number): Promise<void> {
     const machine = this.#open.get(group);
     this.#open.delete(group);
+    if (machine === undefined) return;
+    await this.#atMost(() => turnsOf(machine).ending(() => Promise.resolve()));
     try {
-      await machine?.close();
+      await machine.close();
     } catch {
       // Only the last checkpoint counts, so nothing is lost.
       this.#context.failed();
     }
   }
+}
+
+/** Returns the mark of the state, which stays as it is until `resume`. */
+function pauseDelivery(group: Group): SnapshotMark {
+  const refusal = group.refusal();
+  if (refusal !== undefined) throw refusal;
+  const mark = appliedMark(group);
+  group.delivery.isPaused = true;
+  return mark;
 }
 
 function resume(group: Group): void {

@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { backoffMs, delay, type Runtime } from '@flotilla/runtime/internal';
 import { restoreChecked } from '../group/machine-checks.js';
+import { turnsOf } from '../group/machine-turns.js';
 import type { StateMachine } from '../state-machine.js';
 
 /** Attempts to read a snapshot before the group stops. */
@@ -47,7 +48,7 @@ export async function restoreMachine(
     [Symbol.asyncIterator]: () => source,
   };
   try {
-    await restoreChecked(machine, source);
+    await turnsOf(machine).ending(() => restoreChecked(machine, source));
     for (let next = await source.next(); next.done !== true;) next = await source.next();
   } finally {
     await reader.return?.();

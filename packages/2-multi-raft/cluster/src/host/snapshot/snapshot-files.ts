@@ -100,10 +100,10 @@ export class SnapshotFiles {
   }
 
   /** Repeats a short step at the background pace, until it returns false or the node stops. */
-  async inBackground(step: () => boolean): Promise<void> {
+  async inBackground(step: () => boolean | Promise<boolean>): Promise<void> {
     while (!this.#context.signal.aborted) {
       const endStep = this.#paces.background.begin();
-      if (!step()) return;
+      if (!(await step())) return;
       await endStep();
     }
   }

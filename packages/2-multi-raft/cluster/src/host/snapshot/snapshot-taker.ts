@@ -203,10 +203,9 @@ export class SnapshotTaker {
   }
 
   async #provideFromMemory(group: Group): Promise<void> {
-    const mark = this.#markOf(group);
-    const { bytesSinceSnapshot } = group.delivery;
+    const { mark, bytesSinceSnapshot, written } = await this.#beginWrite(group, 'peer');
     try {
-      await this.#write(group, mark, 'peer');
+      await written;
     } catch (error) {
       // Otherwise the retries would put off the routine snapshot for ever.
       group.delivery.bytesSinceSnapshot += bytesSinceSnapshot;
@@ -273,10 +272,21 @@ export class SnapshotTaker {
     if (group.log.snapshotMark?.index === mark.index && !this.#disk.isDoubted(group.id)) return group.log.snapshotMark;
     this.#idle.forget(group);
     if (isOnDisk(group.machine)) mark = await this.#disk.checkpoint(group);
-    else await this.#write(group, mark, 'own');
+    else mark = await this.#beginWrite(group, 'own').then((begun) => begun.written.then(() => begun.mark));
     await this.#recordInLog(group, mark);
     await this.#files.prune(group, mark.index);
     return mark;
+  }
+
+  /** Pins a state in memory between two batches. */
+  #beginWrite(
+    group: Group,
+    use: 'own' | 'peer',
+  ): Promise<{ readonly mark: SnapshotMark; readonly bytesSinceSnapshot: number; readonly written: Promise<void> }> {
+    return group.turns.alone(() => {
+      const mark = this.#markOf(group);
+      return { mark, bytesSinceSnapshot: group.delivery.bytesSinceSnapshot, written: this.#write(group, mark, use) };
+    });
   }
 
   #markOf(group: Group): SnapshotMark {

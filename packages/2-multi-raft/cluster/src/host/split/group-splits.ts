@@ -116,7 +116,8 @@ export function canFork(machine: StateMachine): machine is SplittingMachine {
 export function cannotFork(): FlotillaError {
   return invalidArgument(
     'group',
-    'the group cannot be split: a cluster with databases splits none, and a state machine of your own needs fork() and a SessionStateMachine',
+    'the group cannot be split: only a state machine in memory can, if it has fork() and is in a SessionStateMachine. ' +
+      'A cluster with databases, or with a machine on disk, keeps its groups',
   );
 }
 

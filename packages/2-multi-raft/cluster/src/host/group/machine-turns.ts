@@ -1,0 +1,141 @@
+import { type FlotillaError, notReady, overloaded } from '@flotilla/errors/internal';
+import type { RunningQuery, StateMachine } from '../state-machine.js';
+
+/** Queries that one machine answers at a time. */
+const QUERIES_RUNNING_MAX = 64;
+/** Queries that wait for their turn at one machine. */
+const QUERIES_WAITING_MAX = 4_096;
+
+interface Waiter {
+  readonly isQuery: boolean;
+  start(): void;
+  cancel(error: FlotillaError): void;
+}
+
+const turnsByMachine = new WeakMap<object, MachineTurns>();
+
+/** The turns belong to the machine and not to its replica, since a call may outlast a replica that stops. */
+export function turnsOf(machine: StateMachine): MachineTurns {
+  const inner = innerOf(machine);
+  let turns = turnsByMachine.get(inner);
+  if (turns === undefined) turnsByMachine.set(inner, (turns = new MachineTurns()));
+  return turns;
+}
+
+/** A node with a single group has only one state machine, which may get a new wrapper. */
+export function innerOf(machine: StateMachine): StateMachine {
+  return 'inner' in machine && 'sessions' in machine ? (machine.inner as StateMachine) : machine;
+}
+
+export function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
+  return typeof (value as Partial<PromiseLike<T>> | null | undefined)?.then === 'function';
+}
+
+/**
+ * Orders the calls of one state machine, as a readers-writer lock that serves its waiters in the order of their
+ * arrival. Queries run together, and all other work runs alone. A free machine is called at once, so a synchronous one
+ * never waits.
+ */
+export class MachineTurns {
+  readonly #waiting: Waiter[] = [];
+  readonly #queries = new Set<Promise<unknown>>();
+  /** The running queries that have not pinned their state. */
+  #readers = 0;
+  #isTaken = false;
+  #ending: AbortController | undefined;
+
+  /** Whether work that must run alone could begin now. */
+  get isFree(): boolean {
+    return !this.#isTaken && this.#readers === 0 && this.#waiting.length === 0;
+  }
+
+  /** Calls `start` once the machine is the caller's alone. The caller must then call `release`. */
+  take(start: () => void, cancel: Waiter['cancel']): void {
+    this.#waiting.push({ isQuery: false, start, cancel });
+    this.#startNext();
+  }
+
+  release(): void {
+    this.#isTaken = false;
+    this.#startNext();
+  }
+
+  /** Runs `work` between two batches, and keeps the machine until it has ended. */
+  alone<T>(work: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.take(() => resolve(this.#run(work)), reject);
+    });
+  }
+
+  async #run<T>(work: () => T | Promise<T>): Promise<T> {
+    try {
+      const result = work();
+      return isThenable(result) ? await result : result;
+    } finally {
+      this.release();
+    }
+  }
+
+  /** Like `alone`, for work that replaces or closes the state. It aborts all queries, and waits until they end. */
+  ending<T>(work: () => Promise<T>): Promise<T> {
+    this.#abortQueries();
+    return this.alone(async () => {
+      // Those that were waiting have started since.
+      this.#abortQueries();
+      if (this.#queries.size > 0) await Promise.allSettled(this.#queries);
+      return await work();
+    });
+  }
+
+  /**
+   * Runs a query between two batches.
+   *
+   * @param isPinned Whether the next batch may begin before the answer
+   */
+  query<T>(ask: (context: RunningQuery) => T | PromiseLike<T>, isPinned: boolean): T | Promise<T> {
+    if (this.#waiting.length === 0 && this.#mayStartQuery) return this.#startQuery(ask, isPinned);
+    if (this.#waiting.length >= QUERIES_WAITING_MAX) throw overloaded('queries that wait', QUERIES_WAITING_MAX);
+    return new Promise((resolve, cancel) => {
+      // The inner promise takes a throw.
+      const start = (): void => resolve(new Promise<T>((begin) => begin(this.#startQuery(ask, isPinned))));
+      this.#waiting.push({ isQuery: true, start, cancel });
+    });
+  }
+
+  get #mayStartQuery(): boolean {
+    return !this.#isTaken && this.#queries.size < QUERIES_RUNNING_MAX;
+  }
+
+  #startQuery<T>(ask: (context: RunningQuery) => T | PromiseLike<T>, isPinned: boolean): T | Promise<T> {
+    const answer = ask({ signal: (this.#ending ??= new AbortController()).signal });
+    if (!isThenable(answer)) return answer;
+    if (!isPinned) this.#readers++;
+    const running: Promise<T> = Promise.resolve(answer).finally(() => {
+      this.#queries.delete(running);
+      if (!isPinned) this.#readers--;
+      this.#startNext();
+    });
+    this.#queries.add(running);
+    return running;
+  }
+
+  #startNext(): void {
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (next.isQuery ? !this.#mayStartQuery : this.#isTaken || this.#readers > 0) return;
+      this.#waiting.shift();
+      this.#isTaken = !next.isQuery;
+      next.start();
+    }
+  }
+
+  /** Refuses all waiters and aborts the queries, because the replica has stopped. */
+  cancel(error: FlotillaError): void {
+    for (const waiter of this.#waiting.splice(0)) waiter.cancel(error);
+    this.#abortQueries();
+  }
+
+  #abortQueries(): void {
+    this.#ending?.abort(notReady('the state is being replaced or closed'));
+    this.#ending = undefined;
+  }
+}

@@ -45,7 +45,16 @@ export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
 export { isThenable } from './host/group/machine-turns.js';
-export { applyAtOnce, type DiskMachine, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
+export {
+  applyAtOnce,
+  applyChecked,
+  type DiskMachine,
+  isOnDisk,
+  pinChecked,
+  queryChecked,
+  refusalOf,
+  restoreChecked,
+} from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,

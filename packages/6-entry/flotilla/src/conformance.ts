@@ -1,5 +1,5 @@
 /**
- * The tests that a transport or a storage of your own must pass, for any test runner.
+ * The tests that a transport, a storage or an engine of your own must pass, for any test runner.
  *
  * @module
  */
@@ -19,6 +19,7 @@ export {
   type SnapshotStoreConformanceOptions,
   type SnapshotStoreUnderTest,
 } from '@flotilla/storage/conformance';
+export { machineConformance, type MachineConformanceOptions } from '@flotilla/testing/conformance';
 export {
   type RawPeer,
   transportConformance,

@@ -1,0 +1,1 @@
+export { machineConformance, type MachineConformanceOptions } from './conformance/machine-suite.js';

@@ -1,0 +1,100 @@
+import { existsSync } from 'node:fs';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import type { StateMachine } from '@flotilla/cluster';
+import { describe, expect, test, vi } from 'vitest';
+import { DiskEngine, MemoryEngine, PLANTED_BUGS } from '../../test/planted-engines.js';
+import { machineConformance, type MachineConformanceOptions } from './machine-suite.js';
+
+const commands = ['a', 'a', 'größe', 'b', 'a', 'c', 'c', 'b'].map(utf8Encode);
+const questions = ['a', 'b', 'c', 'größe', 'missing'].map(utf8Encode);
+
+type Body = () => Promise<void>;
+
+function checksOf(create: () => StateMachine, more: object = {}): Map<string, Body> {
+  const checks = new Map<string, Body>();
+  const options: MachineConformanceOptions = { create, commands, questions, ...more };
+  machineConformance({ describe: (_, body) => body(), test: (name, body) => void checks.set(name, body) }, options);
+  return checks;
+}
+
+const run = (checks: Map<string, Body>, name: string): Promise<void> => (checks.get(name) as Body)();
+
+class RefusingEngine extends MemoryEngine {
+  override async query(key: Uint8Array): Promise<Uint8Array> {
+    if (this.counts.size === 0) throw new Error('not found');
+    return await super.query(key);
+  }
+}
+
+describe.for([MemoryEngine, DiskEngine, RefusingEngine])('$name', (Engine) => {
+  machineConformance({ describe, test }, { create: () => new Engine(), commands, questions });
+});
+
+test.for(PLANTED_BUGS)('"%s" fails if %s', async ([check, , Engine]) => {
+  const checks = checksOf(() => new Engine());
+  await expect(run(checks, check)).rejects.toMatchObject({ name: 'ContractViolation' });
+});
+
+test('each check has a planted bug', () => {
+  expect(new Set(PLANTED_BUGS.map(([check]) => check))).toEqual(new Set(checksOf(() => new DiskEngine()).keys()));
+});
+
+test('a machine without pinsQueries may read after its first await', async () => {
+  const [check, , Engine] = PLANTED_BUGS.find(([name]) => name.includes('pinsQueries'))!;
+  const checks = checksOf(() => Object.assign(new Engine(), { pinsQueries: false }));
+  expect(checks.has(check)).toBe(false);
+  for (const body of checks.values()) await body();
+});
+
+test('a failed check closes its machines, removes their folders, and gives the error as its cause', async () => {
+  const cause = new Error('the disk is broken');
+  const [opened, closed]: [string[], string[]] = [[], []];
+  class BrokenEngine extends DiskEngine {
+    override async open({ folder }: { readonly folder: string }): Promise<undefined> {
+      opened.push((this.file = folder));
+      throw cause;
+    }
+
+    override async close(): Promise<void> {
+      closed.push(this.file);
+    }
+  }
+  const checks = checksOf(() => new BrokenEngine());
+  await expect(run(checks, 'close stores nothing')).rejects.toMatchObject({ cause });
+  expect(opened).toHaveLength(1);
+  expect(closed).toEqual(opened);
+  expect(opened.filter((folder) => existsSync(folder))).toEqual([]);
+});
+
+test('without files, a machine in memory passes, and a machine on disk is refused', async () => {
+  const [inMemory, onDisk] = [checksOf(() => new MemoryEngine()), checksOf(() => new DiskEngine())];
+  // These checks wait only for microtasks, so nothing else runs while the global is missing.
+  vi.stubGlobal('process', undefined);
+  const outcomes = await Promise.allSettled(
+    [inMemory, onDisk].map((checks) => run(checks, 'restore replaces the whole state')),
+  );
+  vi.unstubAllGlobals();
+  expect(outcomes).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'InvalidArgument' } }]);
+});
+
+const only = new MemoryEngine();
+const diskEngineWith = (changes: object) => (): StateMachine => Object.assign(new DiskEngine(), changes);
+
+test.for<[string, object]>([
+  ['create', { create: undefined }],
+  ['create', { create: MemoryEngine }],
+  ['create', { create: () => only }],
+  ['create().apply', { create: async () => new MemoryEngine() }],
+  ['create().query', { create: diskEngineWith({ query: undefined }) }],
+  ['create().close', { create: diskEngineWith({ close: undefined }) }],
+  ['create().fork', { create: diskEngineWith({ fork: () => undefined }) }],
+  ['commands', { commands: undefined }],
+  ['commands.length', { commands: commands.slice(0, 1) }],
+  ['commands[1]', { commands: [commands[0], 'text'] }],
+  ['questions.length', { questions: [] }],
+  ['options', { queries: questions }],
+])('a bad %s is refused (%#)', ([argument, options]) => {
+  expect(() => checksOf(() => new MemoryEngine(), options)).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument', details: expect.objectContaining({ argument }) }),
+  );
+});

@@ -1,0 +1,110 @@
+import { concat } from '@flotilla/bytes/internal';
+import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
+import { applyChecked, pinChecked, queryChecked, restoreChecked } from '@flotilla/cluster/internal';
+import { isError, shown } from '@flotilla/errors/internal';
+import { ContractViolation } from './violation.js';
+
+/** The answer to a question, or the error with which the machine has refused it. */
+export type Answer = Uint8Array | ContractViolation;
+
+/** Calls one state machine as a node does. Each error of the machine becomes a violation that names the method. */
+export class Replica {
+  readonly machine: StateMachine;
+  /** Empty for a machine in memory. */
+  readonly folder: string;
+  #isOpen = false;
+  #checkpoints = 0;
+
+  constructor(machine: StateMachine, folder: string) {
+    this.machine = machine;
+    this.folder = folder;
+  }
+
+  /** @returns the record of the last checkpoint */
+  open(): Promise<Uint8Array | undefined> {
+    this.#isOpen = this.folder !== '';
+    return calling('open', () => (this.#isOpen ? this.machine.open?.({ group: 1, folder: this.folder }) : undefined));
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    await calling('close', () => this.machine.close?.());
+  }
+
+  /** Does nothing for a machine in memory. @returns the record, which differs each time and is not valid text */
+  async checkpoint(): Promise<Uint8Array> {
+    const count = ++this.#checkpoints;
+    const record = Uint8Array.from({ length: 256 + count }, (_, at) => (at + count) & 0xff);
+    if (this.#isOpen) await calling('checkpoint', () => this.machine.checkpoint?.(record.slice()));
+    return record;
+  }
+
+  /** Applies one batch. `position` is the number of commands before it. */
+  async apply(batch: readonly Uint8Array[], position: number): Promise<Uint8Array[]> {
+    // Indexes have gaps, since a log also has entries that are not commands.
+    const commands = batch.map((data, at) => ({ index: 2 * (position + at) + 3, term: 1, data }));
+    const results = await calling('apply', () => applyChecked(this.machine, commands));
+    return results.map((result) => new Uint8Array(result));
+  }
+
+  ask(question: Uint8Array): Promise<Answer> {
+    const { signal } = new AbortController();
+    return calling('query', () => queryChecked(this.machine, new Uint8Array(question), { signal })).catch(
+      (refusal: unknown) => refusal as ContractViolation,
+    );
+  }
+
+  /** Pins the state while `use` runs. A machine on disk gets its checkpoint first. */
+  async withSnapshot<T>(use: (pinned: PinnedSnapshot) => Promise<T>): Promise<T> {
+    await this.checkpoint();
+    const pinned = await calling('snapshot', () => pinChecked(this.machine, () => undefined));
+    try {
+      return await use(pinned);
+    } finally {
+      await calling('release', () => pinned.release());
+    }
+  }
+
+  snapshot(): Promise<Uint8Array> {
+    return this.withSnapshot(bytesOf);
+  }
+
+  restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    return calling('restore', () => restoreChecked(this.machine, chunks));
+  }
+}
+
+/** Reads a snapshot to its end, and calls `afterChunk` between its chunks. */
+export function bytesOf(pinned: PinnedSnapshot, afterChunk?: () => Promise<void>): Promise<Uint8Array> {
+  return calling('read', async () => {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of pinned.read()) {
+      chunks.push(new Uint8Array(chunk));
+      await afterChunk?.();
+    }
+    return concat(chunks);
+  });
+}
+
+/** Streams bytes in chunks of one size. By default, that is the largest size that a node passes to `restore`. */
+export async function* chunksOf(bytes: Uint8Array, size: number = 262_144): AsyncIterable<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += size) yield bytes.slice(at, at + size);
+}
+
+/** Streams bytes, and calls `event` when the reader has taken half of them. */
+export async function* chunksAround(bytes: Uint8Array, event: () => void): AsyncIterable<Uint8Array> {
+  const half = Math.ceil(bytes.length / 2);
+  yield* chunksOf(bytes.subarray(0, half));
+  event();
+  yield* chunksOf(bytes.subarray(half));
+}
+
+async function calling<T>(method: string, call: () => T | PromiseLike<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (cause) {
+    if (cause instanceof ContractViolation) throw cause;
+    throw new ContractViolation(`${method} failed: ${isError(cause) ? cause.message : shown(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,114 @@
+// The engine: counters in LevelDB. A command is the name of the counter to increment, and a question is a name too.
+import { Buffer, isUtf8 } from 'node:buffer';
+import { ClassicLevel } from 'classic-level';
+import type { Command, PinnedSnapshot, StateMachine } from 'flotilla';
+
+const NAME_BYTES_MAX = 1_024;
+/** Counters in one chunk of a snapshot. */
+const PAGE_SIZE = 1_000;
+
+type Entry = [name: string, count: string];
+
+export class LevelCounters implements StateMachine {
+  #db!: ClassicLevel;
+  /** The counts since the last checkpoint. In LevelDB, they would survive a crash, and the replay would add again. */
+  readonly #unsaved = new Map<string, string>();
+  /** The prefix of the counters' keys. A restore writes under a new prefix, and so leaves the old state intact. */
+  #prefix = '';
+  /** Whether LevelDB may have counters under other prefixes, which the next checkpoint deletes. */
+  #hasGarbage = true;
+
+  async open({ folder }: { readonly folder: string }): Promise<Uint8Array | undefined> {
+    this.#db = new ClassicLevel(folder);
+    await this.#db.open();
+    this.#unsaved.clear();
+    this.#prefix = (await this.#db.get('prefix')) ?? newPrefix();
+    this.#hasGarbage = true;
+    return await this.#db.get<string, Uint8Array>('record', { valueEncoding: 'view' });
+  }
+
+  refusal(command: Uint8Array): undefined {
+    if (command.length > NAME_BYTES_MAX || !isUtf8(command))
+      throw new Error(`a name must be UTF-8, and at most ${NAME_BYTES_MAX} bytes long`);
+  }
+
+  async apply(commands: readonly Command[]): Promise<Uint8Array[]> {
+    const results: Uint8Array[] = [];
+    for (const { data } of commands) {
+      const name = Buffer.from(data).toString();
+      const count = String(Number(await this.#countOf(name)) + 1);
+      this.#unsaved.set(name, count);
+      results.push(Buffer.from(count));
+    }
+    return results;
+  }
+
+  async query(question: Uint8Array): Promise<Uint8Array> {
+    return Buffer.from(await this.#countOf(Buffer.from(question).toString()));
+  }
+
+  async checkpoint(record: Uint8Array): Promise<void> {
+    const batch = this.#db.batch();
+    for (const [name, count] of this.#unsaved) batch.put(this.#prefix + name, count);
+    batch.put('prefix', this.#prefix).put('record', record, { valueEncoding: 'view' });
+    await batch.write({ sync: true });
+    // Only now, since queries go on during the write.
+    this.#unsaved.clear();
+    if (this.#hasGarbage) await this.#deleteGarbage();
+  }
+
+  // No copy is needed: a snapshot follows a checkpoint, and the next checkpoint waits until the snapshot is released.
+  snapshot(): PinnedSnapshot {
+    const [db, prefix] = [this.#db, this.#prefix];
+    return {
+      async *read() {
+        await using entries = db.iterator({ gte: prefix, lt: endOf(prefix) });
+        for (let page; (page = await entries.nextv(PAGE_SIZE)).length > 0;) {
+          const lines = page.map(([key, count]) => `${JSON.stringify([key.slice(prefix.length), count])}\n`);
+          yield Buffer.from(lines.join(''));
+        }
+      },
+      release() {},
+    };
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const [prefix, decoder] = [newPrefix(), new TextDecoder()];
+    this.#hasGarbage = true;
+    let rest = '';
+    for await (const chunk of chunks) {
+      // A chunk may end within a line, or within a character.
+      const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
+      rest = lines.pop() ?? '';
+      const entries = lines.map((line) => JSON.parse(line) as Entry);
+      const puts = entries.map(([name, value]) => ({ type: 'put' as const, key: prefix + name, value }));
+      await this.#db.batch(puts, { sync: true });
+    }
+    this.#prefix = prefix;
+    this.#unsaved.clear();
+  }
+
+  async close(): Promise<void> {
+    await this.#db.close();
+  }
+
+  async #countOf(name: string): Promise<string> {
+    return this.#unsaved.get(name) ?? (await this.#db.get(this.#prefix + name)) ?? '0';
+  }
+
+  async #deleteGarbage(): Promise<void> {
+    await this.#db.clear({ gte: 'counts/', lt: this.#prefix });
+    await this.#db.clear({ gte: endOf(this.#prefix), lt: endOf('counts/') });
+    this.#hasGarbage = false;
+  }
+}
+
+/** It may be random, since no result, answer or snapshot contains it. */
+function newPrefix(): string {
+  return `counts/${crypto.randomUUID()}/`;
+}
+
+/** The first key after those with a prefix that ends in a slash: `0` follows `/` in ASCII. */
+function endOf(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`;
+}

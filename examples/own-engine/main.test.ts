@@ -1,0 +1,119 @@
+import {
+  answersOk,
+  commandLine,
+  freePorts,
+  type RuntimeName,
+  sleep,
+  Subprocess,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
+import { connect } from 'flotilla';
+import { expect, test } from 'vitest';
+
+/** Three founders, and the two members that replace the first two. */
+const RUNTIMES: readonly RuntimeName[] = ['node', 'deno', 'node', 'deno', 'node'];
+const WRITES_PER_STEP = 30;
+const PATIENCE_MS = 120_000;
+
+test('each acknowledged key is counted once through kill -9 and new members, on Node and Deno', async () => {
+  await using folder = await temporaryFolder();
+  await using running = new AsyncDisposableStack();
+  const ports = await freePorts(2 * RUNTIMES.length);
+  const addresses = ports.slice(RUNTIMES.length).map((port) => `ws://127.0.0.1:${port}`);
+  const url = (at: number, path: string): string => `http://127.0.0.1:${ports[at]}/${path}`;
+  const processes = new Map<number, Subprocess>();
+  /** The members that the writers use. */
+  const serving = new Set<number>();
+
+  async function start(at: number): Promise<void> {
+    const { command, args } = commandLine(RUNTIMES[at]!, undefined, `${import.meta.dirname}/main.ts`);
+    const env = { PORT: `${ports[at]}`, FOLDER: `${at}`, LISTEN: addresses[at], SEEDS: addresses.slice(0, 3).join() };
+    const member = running.use(new Subprocess(command, args, { cwd: folder.path, env }));
+    processes.set(at, member);
+    await member.until(`member ${at} is ready`, () => answersOk(url(at, 'ready')), PATIENCE_MS);
+    serving.add(at);
+  }
+  async function end(at: number, signal: NodeJS.Signals): Promise<number | null> {
+    serving.delete(at);
+    return (await processes.get(at)!.end(signal)).code;
+  }
+  const post = (at: number, name: string): Promise<Response> =>
+    fetch(url(at, `counters/${name}`), { method: 'POST', headers: { connection: 'close' } });
+
+  await Promise.all([0, 1, 2].map(start));
+  for (const name of ['%ff', 'x'.repeat(2_000)]) expect((await post(0, name)).status).toBe(400);
+
+  // Each key is sent once, so a count of 2 is a command that was applied twice.
+  const [acknowledged, doubtful]: [string[], string[]] = [[], []];
+  let sent = 0;
+  const finished = running.adopt(new AbortController(), (controller) => controller.abort());
+  async function write(): Promise<void> {
+    while (!finished.signal.aborted) {
+      const [name, at] = [`key-${++sent}`, [...serving][sent % serving.size]!];
+      const response = await post(at, name).catch(() => undefined);
+      (response?.ok === true ? acknowledged : doubtful).push(name);
+      await response?.body?.cancel().catch(() => undefined);
+      // The pause limits the number of keys, all of which are read again.
+      await sleep(25);
+    }
+  }
+  const writers = [write(), write(), write()];
+  async function moreWrites(): Promise<void> {
+    const goal = acknowledged.length + WRITES_PER_STEP;
+    await until('more writes are acknowledged', () => acknowledged.length >= goal, { timeoutMs: PATIENCE_MS });
+  }
+
+  for (const at of [0, 1]) {
+    // A stop takes a checkpoint, so the crash leaves some counters in LevelDB, and others only in the log.
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      await moreWrites();
+      expect(await end(at, signal)).toBe(signal === 'SIGTERM' ? 0 : null);
+      await start(at);
+    }
+  }
+  await expectCounts();
+
+  await using client = await connect(addresses[2]!);
+  const idOf = (at: number): Promise<number> =>
+    until(`member ${at} is listed`, async () => {
+      const members = await client.admin.members.list({ timeoutMs: PATIENCE_MS });
+      return members.find((member) => member.addresses.includes(addresses[at]!))?.id;
+    });
+  for (const [old, next] of [
+    [0, 3],
+    [1, 4],
+  ] as const) {
+    await end(old, 'SIGKILL');
+    await Promise.all([start(next), moreWrites()]);
+    await client.admin.members.replace(await idOf(old), await idOf(next), { timeoutMs: PATIENCE_MS });
+  }
+  // Only the new members remain, so all answers come from engines that began empty.
+  await end(2, 'SIGKILL');
+  await moreWrites();
+  finished.abort();
+  await Promise.all(writers);
+  await expectCounts();
+
+  async function expectCounts(): Promise<void> {
+    const [sure, unsure] = [[...acknowledged], [...doubtful]];
+    for (const at of serving) {
+      const counts = await countsAt(at, [...sure, ...unsure]);
+      expect(sure.filter((name) => counts.get(name) !== 1)).toEqual([]);
+      expect(unsure.filter((name) => counts.get(name)! > 1)).toEqual([]);
+    }
+  }
+  async function countsAt(at: number, names: readonly string[]): Promise<Map<string, number>> {
+    const counts = new Map<string, number>();
+    const unread = names.values();
+    async function read(): Promise<void> {
+      for (const name of unread) {
+        const countOf = async (): Promise<number | undefined> =>
+          ((await (await fetch(url(at, `counters/${name}`))).json()) as { count?: number }).count;
+        counts.set(name, await until(`member ${at} answers`, countOf, { timeoutMs: PATIENCE_MS }));
+      }
+    }
+    await Promise.all(Array.from({ length: 16 }, read));
+    return counts;
+  }
+});

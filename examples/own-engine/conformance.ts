@@ -1,4 +1,4 @@
-// Checks the engine: `node conformance.ts`, or `deno test --allow-all conformance.ts`.
+// Checks the engine: `node conformance.ts`, or `deno test --no-lock --no-check --allow-all conformance.ts`.
 import { describe, test } from 'node:test';
 import { machineConformance } from 'flotilla/conformance';
 import { LevelCounters } from './level-counters.ts';

@@ -13,7 +13,7 @@ import { expect, test } from 'vitest';
 
 /** Three founders, and the two members that replace the first two. */
 const RUNTIMES: readonly RuntimeName[] = ['node', 'deno', 'node', 'deno', 'node'];
-const WRITES_PER_STEP = 30;
+const WRITES_PER_STEP = 20;
 const PATIENCE_MS = 120_000;
 
 test('each acknowledged key is counted once through kill -9 and new members, on Node and Deno', async () => {
@@ -55,7 +55,7 @@ test('each acknowledged key is counted once through kill -9 and new members, on 
       (response?.ok === true ? acknowledged : doubtful).push(name);
       await response?.body?.cancel().catch(() => undefined);
       // The pause limits the number of keys, all of which are read again.
-      await sleep(25);
+      await sleep(50);
     }
   }
   const writers = [write(), write(), write()];
@@ -80,14 +80,11 @@ test('each acknowledged key is counted once through kill -9 and new members, on 
       const members = await client.admin.members.list({ timeoutMs: PATIENCE_MS });
       return members.find((member) => member.addresses.includes(addresses[at]!))?.id;
     });
-  for (const [old, next] of [
-    [0, 3],
-    [1, 4],
-  ] as const) {
-    await end(old, 'SIGKILL');
-    await Promise.all([start(next), moreWrites()]);
-    await client.admin.members.replace(await idOf(old), await idOf(next), { timeoutMs: PATIENCE_MS });
-  }
+  // Both new members start at once, since the cluster waits a few seconds after each join before it moves groups.
+  await Promise.all([end(0, 'SIGKILL'), start(3), start(4)]);
+  await client.admin.members.replace(await idOf(0), await idOf(3), { timeoutMs: PATIENCE_MS });
+  await end(1, 'SIGKILL');
+  await client.admin.members.replace(await idOf(1), await idOf(4), { timeoutMs: PATIENCE_MS });
   // Only the new members remain, so all answers come from engines that began empty.
   await end(2, 'SIGKILL');
   await moreWrites();

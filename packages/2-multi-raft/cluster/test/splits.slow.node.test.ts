@@ -91,7 +91,10 @@ test('a prepared child group starts from memory, and from its snapshot after a r
 
 test('a group without sessions is not split', async () => {
   const { world, nodes } = await started((machine) => machine);
-  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toThrow('needs fork() and a SessionStateMachine');
+  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({
+    code: 'InvalidArgument',
+    message: expect.stringContaining('SessionStateMachine'),
+  });
   expect(nodes[0]!.node.routing().groups.size).toBe(2);
 });
 

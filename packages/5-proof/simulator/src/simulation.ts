@@ -54,6 +54,8 @@ export interface SimulationResult {
 const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 /** Time allowed after all faults are healed. Pending joins and replacements may have backed off for up to 32 s. */
 const SETTLE: Wait = { withinMs: 300_000, otherwise: 'stuck' };
+/** A server that has come and gone gets no replicas for up to ten minutes (docs/reference/placement.md). */
+const PROBATION: Wait = { withinMs: 610_000, otherwise: 'stuck' };
 /** Time allowed for a healed core to settle. */
 const CORE: Wait = { withinMs: 180_000, otherwise: 'liveness' };
 /** Time allowed for client operations and graceful stops. */
@@ -235,6 +237,14 @@ export class Simulation {
   /** Heals all faults and starts all computers. The cluster must settle and serve. */
   async #healAndSettle(): Promise<void> {
     this.#heal();
+    const isOnProbation = (): boolean =>
+      this.#cluster
+        .leader(0)
+        ?.running?.status()
+        .probations?.some(({ reason }) => reason === 'outages') === true;
+    // The placement is due only after a probation, and all else at once.
+    await this.#driver.until(() => (isOnProbation() ? this.#whyRestless() : this.#whyUnsettled()), SETTLE);
+    await this.#driver.until(() => (isOnProbation() ? this.#whyUnsettled() : undefined), PROBATION);
     await this.#driver.until(() => this.#whyUnsettled(), SETTLE);
     await this.#serve(this.#cluster.names, SETTLE);
   }
@@ -250,11 +260,13 @@ export class Simulation {
     this.#driver.check();
   }
 
+  #whyRestless(): string | undefined {
+    return this.#cluster.operator.unfinished ?? unrest(this.#cluster, [...this.#cluster.nodes.values()]);
+  }
+
   #whyUnsettled(): string | undefined {
     return (
-      this.#cluster.operator.unfinished ??
-      unrest(this.#cluster, [...this.#cluster.nodes.values()]) ??
-      whyMisplaced(this.#cluster, this.#plan.config.replicationFactor ?? REPLICATION_FACTOR)
+      this.#whyRestless() ?? whyMisplaced(this.#cluster, this.#plan.config.replicationFactor ?? REPLICATION_FACTOR)
     );
   }
 

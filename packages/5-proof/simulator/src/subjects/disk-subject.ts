@@ -103,6 +103,21 @@ class LedgerWorkload implements Workload {
     await Promise.all(this.#clients);
   }
 
+  /** Undefined during a split, which may begin at any time: the lines that leave are then in no ledger. */
+  #ledgersAtRest(): string[][] | undefined {
+    const { cluster } = this.#context;
+    const ledgers: string[][] = [];
+    for (const group of cluster.groups.slice(1)) {
+      const leader = cluster.leader(group)?.running;
+      if (leader === undefined || leader.pendingSplits().length > 0) return undefined;
+      const [{ appliedIndex, lastIndex }, machine] = [leader.groupStatus(group), leader.stateMachine(group)];
+      if (appliedIndex < lastIndex) return undefined;
+      invariant(machine instanceof SessionStateMachine, `the ledger of group ${group} has sessions`);
+      ledgers.push([...(machine.inner as DiskLedger | MemoryLedger).lines]);
+    }
+    return ledgers;
+  }
+
   async probe(): Promise<void> {
     const prng = this.#context.prng.fork('probe');
     const untilAnswered = async (key: number): Promise<void> => {
@@ -111,13 +126,12 @@ class LedgerWorkload implements Workload {
     await Promise.all(Array.from({ length: KEYS }, (_, key) => untilAnswered(key)));
   }
 
-  check(): void {
-    const { cluster } = this.#context;
+  async check(): Promise<void> {
+    let ledgers: string[][] | undefined;
+    while ((ledgers = this.#ledgersAtRest()) === undefined) await delay(this.#runtime, RETRY_MS);
     const numbers = new Map<string, number>();
-    for (const group of cluster.groups.slice(1)) {
-      const machine = cluster.leader(group)?.running?.stateMachine(group);
-      invariant(machine instanceof SessionStateMachine, `group ${group} has a leader at rest`);
-      for (const [at, line] of (machine.inner as DiskLedger | MemoryLedger).lines.entries()) {
+    for (const lines of ledgers) {
+      for (const [at, line] of lines.entries()) {
         if (line === '') continue;
         if (numbers.has(line)) violated('exactly-once', `call ${line} was applied twice`);
         numbers.set(line, at + 1);

@@ -30,8 +30,11 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'tools/proof/simulate': ['test/testdata/hashes.ts'],
 };
 
-/** Programs and libraries that tests find in node_modules without importing them. Release 0.3.0 needs hono. */
-const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'hono', 'workerd'];
+/**
+ * Programs and libraries that tests find in node_modules without importing them. Release 0.3.0 needs hono, and 0.11
+ * needs sorted-btree.
+ */
+const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'hono', 'sorted-btree', 'workerd'];
 
 /** The optional peer of `flotilla/react`, which the compiler and the tests of the package need. */
 const PEERS = ['react'];

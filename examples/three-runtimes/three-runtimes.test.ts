@@ -80,9 +80,10 @@ test.for([
   await page.evaluate(COUNT_FAILED_HANDSHAKES);
   await Promise.all([0, 1, 2].map((at) => post(`stop/${at}`)));
   await page.shows(`${card(4)}[data-state=disconnected]`);
-  if (protocols.includes('WebTransport')) await sleep(OUTAGE_MS);
+  const outage = sleep(protocols.includes('WebTransport') ? OUTAGE_MS : 0);
   await page.type('input', 'after an outage\n');
   await page.shows('output', 'Timeout');
+  await outage;
   await startAll();
   await page.click('form button');
   await page.shows('output', 'Stored');

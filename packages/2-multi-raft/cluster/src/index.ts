@@ -61,6 +61,7 @@ export { MultiRaft, type MultiRaftOptions, type MultiRaftStatus } from './standa
 export type { ConfigSetting, ConfigSettingKind, ConfigSettings, SettingsFor } from './host/options/config-setting.js';
 export { DurationHistogram } from './host/raft-loop/duration-histogram.js';
 export { RaftNode, type RaftNodeOptions, type RaftNodeStatus, type Submitted } from './standalone/raft-node.js';
+export type { CommandCallOptions } from './host/session/keyed-command.js';
 export type { CallOptions } from './host/session/retries.js';
 export type { SessionExpiryOptions } from './host/session/session-expiry.js';
 export { decodeSessionResult } from './host/session/session-result.js';

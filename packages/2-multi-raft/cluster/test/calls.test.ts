@@ -206,3 +206,44 @@ test('every member gets an answer of 9 MiB, and none gets one above 128 MiB', as
     expect(await outcomeOf(node.call('key', tooLarge))).toEqual(['LimitExceeded', 'unknown']);
   }
 });
+
+test('each key has idempotency keys of its own, which follow it through a split', async () => {
+  const world = new ClusterWorld({ config: { numGroups: 1 }, wrap: (machine) => new SessionStateMachine(machine) });
+  await world.startCluster('a', 'b');
+  const keys = ['{shop}1', '{shop}2', ...Array.from({ length: 8 }, (_, at) => `key${at}`)];
+  const callAll = (name: string, options: object = { idempotencyKey: 'once' }) => {
+    const call = (key: string) =>
+      world.node(name).node.call(key, utf8Encode(`${vshardOfKey(utf8Encode(key))}`), options);
+    return world.settle(Promise.all(keys.map(call)));
+  };
+  const first = await callAll('a');
+  await world.settle(world.node('a').node.split(1));
+  expect(await callAll('b')).toEqual(first);
+  const applied = [1, 2].flatMap((group) => {
+    const { inner } = world.node('a').node.stateMachine(group) as SessionStateMachine;
+    return (inner as RecordingMachine).texts;
+  });
+  expect(applied).toHaveLength(keys.length);
+  for (const idempotencyKey of ['', 'é', 7, 'k'.repeat(256)])
+    await expect(callAll('a', { idempotencyKey })).rejects.toMatchObject({ details: { argument: 'idempotencyKey' } });
+});
+
+test('an idempotency key is refused below cluster level 12', async () => {
+  const config = { numGroups: 1, maxClusterLevel: 11 };
+  const world = new ClusterWorld({ config, wrap: (machine) => new SessionStateMachine(machine) });
+  await world.startCluster('a');
+  const call = world.node('a').node.call('key', utf8Encode('1'), { idempotencyKey: 'once' });
+  await expect(world.settle(call)).rejects.toMatchObject({ code: 'IncompatibleVersion', outcome: 'definite' });
+});
+
+test('a leader ends an idempotency key after ten minutes', async () => {
+  const config = { numGroups: 1, tickMs: 1_000, heartbeatMs: 1_000, electionTimeoutMs: 5_000 };
+  const world = new ClusterWorld({ config, wrap: (machine) => new SessionStateMachine(machine) });
+  await world.startCluster('a');
+  const call = () => world.settle(world.node('a').node.call('key', utf8Encode('1'), { idempotencyKey: 'once' }));
+  const first = await call();
+  await world.virtual.advance(600_000);
+  expect(await call()).toEqual(first);
+  await world.virtual.advance(100_000);
+  expect(await call()).not.toEqual(first);
+});

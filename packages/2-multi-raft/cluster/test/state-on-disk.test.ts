@@ -260,3 +260,18 @@ test('a machine on disk that has fork gets no sessions', () => {
   const machine = Object.assign(new DiskMachine(machineDisks()(1)), { fork: () => new RecordingMachine().snapshot() });
   expect(() => new SessionStateMachine(machine)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
 });
+
+test('an idempotency key holds through any member, a restart and a snapshot', async () => {
+  const world = await Members.started();
+  const pay = (id: number) => world.settle(world.node(id).node.call(utf8Encode('pay'), { idempotencyKey: 'bill 7' }));
+  await world.node(3).stop();
+  const first = await pay(2);
+  world.written.push('pay');
+  await world.write(25);
+  await world.start(3);
+  await world.caughtUp(3);
+  for (const id of [1, 2, 3]) await world.node(id).stop();
+  for (const id of [1, 2, 3]) await world.start(id);
+  expect([await pay(1), await pay(3)]).toEqual([first, first]);
+  for (const id of [1, 2, 3]) await world.caughtUp(id);
+});

@@ -1,4 +1,4 @@
-import { SessionStateMachine } from '@flotilla/cluster';
+import { SessionLayer } from '@flotilla/cluster/internal';
 import type { KvGroups } from '@flotilla/kv';
 import { extensibleOf } from '@flotilla/kv/internal/endpoint';
 import { deploysOf, dispatcherOf } from '@flotilla/machine/internal';
@@ -40,7 +40,7 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
   };
   stores.wrapWith((keys, group) => {
     const tenants = new TenantMachine(keys, host);
-    const sessions = new SessionStateMachine(tenants);
+    const sessions = new SessionLayer(tenants);
     replicas.add(group, { tenants, sessions });
     return sessions;
   });
@@ -62,5 +62,5 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
 export function keepTenantsForRecovery(groups: KvGroups, disk: TenantDisk): void {
   const [done, ignore] = [(): Promise<void> => Promise.resolve(), (): void => undefined];
   const host = { disk, markFolder: done, pause: done, released: ignore, changing: ignore };
-  extensibleOf(groups).wrapWith((keys) => new SessionStateMachine(new TenantMachine(keys, host)));
+  extensibleOf(groups).wrapWith((keys) => new SessionLayer(new TenantMachine(keys, host)));
 }

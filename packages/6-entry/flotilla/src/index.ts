@@ -20,6 +20,7 @@ export {
   type ClusterNodeConfig,
   type ClusterNodeOptions,
   type Command,
+  type CommandCallOptions,
   type ConfigSetting,
   type ConfigSettings,
   decodeSessionResult,

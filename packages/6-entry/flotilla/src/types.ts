@@ -174,6 +174,7 @@ export type {
   RepairedGroup,
   Session,
   SessionGenerations,
+  SessionLayer,
   SessionTable,
   TokenKey,
 } from '@flotilla/cluster/internal';

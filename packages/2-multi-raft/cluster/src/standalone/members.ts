@@ -2,13 +2,14 @@ import { crc32c, toHex, utf8Encode } from '@flotilla/bytes/internal';
 import { badArgument, check, record, shown, TEXT } from '@flotilla/errors/internal';
 import { argumentError } from '../host/errors.js';
 import type { LocalIdentity } from '../host/peers/hello-validation.js';
+import { KEYS_LEVEL } from '../host/session/keyed-command.js';
 
 /** The one group of a RaftNode. */
 export const ONLY_GROUP = 1;
 /** A disk without a cluster has no identity of its own: all members show this one. */
 export const NO_INCARNATION: string = '0'.repeat(16);
 
-/** Nodes without a control plane have no cluster level. Their hellos name this one, and they refuse a lower one. */
+/** Nodes without a control plane have no cluster level. They refuse a node that is below this one. */
 const STANDALONE_LEVEL = 8;
 
 /** What a node without a control plane says about itself, before it names its cluster. */
@@ -20,7 +21,7 @@ export function standaloneIdentity(id: number, members: ReadonlyMap<number, stri
     clusterEpoch: 0,
     hostEpoch,
     addresses: [members.get(id) ?? ''],
-    levelMax: STANDALONE_LEVEL,
+    levelMax: KEYS_LEVEL,
     clusterLevel: STANDALONE_LEVEL,
   };
 }

@@ -9,6 +9,7 @@ import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { GroupStatus } from '../host/group/group-status.js';
 import { checkedCopy, checkedProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
 import { refuseOption } from '../host/options/option-checks.js';
+import { CALL_OPTIONS, type CommandCallOptions } from '../host/session/keyed-command.js';
 import type { CallOptions } from '../host/session/retries.js';
 import { decodeSessionResult } from '../host/session/session-result.js';
 import { SessionStateMachine } from '../host/session/session-state-machine.js';
@@ -150,8 +151,8 @@ export class RaftNode extends StandaloneNode {
    * Rejects with InvalidConfig, InvalidArgument, LimitExceeded, Timeout, SessionExpired, GroupStopped, Aborted or
    * Shutdown. If `outcome` is `unknown`, the command is applied once or never.
    */
-  async call(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const own = checkedProposal(command, options, TIMED);
+  async call(command: Uint8Array, options: CommandCallOptions = {}): Promise<Uint8Array> {
+    const own = checkedProposal(command, options, CALL_OPTIONS);
     if (this.#options.exactlyOnce !== true)
       refuseOption('exactlyOnce', 'call needs a group that was founded with exactlyOnce: true; otherwise use propose');
     this.runningParts();

@@ -1,4 +1,4 @@
-import { type RestoreClusterOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster/internal';
+import { type RestoreClusterOptions, SessionLayer, type StateMachine } from '@flotilla/cluster/internal';
 import type { StoredPair } from '@flotilla/protocol/internal';
 import type { BackupPart } from './backup-reader.js';
 import type { BackupContent } from './inspect-backup.js';
@@ -40,7 +40,7 @@ export async function* restoredGroups(
       const { group, revision } = next.value;
       const voters = votersOf(group);
       const state = around(partsOfGroup(), (pairs) => new RestoredState(revision, pairs, floor, nowMs));
-      yield { group, voters, state: new SessionStateMachine(state).snapshot() };
+      yield { group, voters, state: new SessionLayer(state).snapshot() };
     } else next = await parts.next();
   }
 }

@@ -1,4 +1,5 @@
-import { ClusterNode, type ClusterNodeOptions, SessionStateMachine } from '@flotilla/cluster';
+import { ClusterNode, type ClusterNodeOptions } from '@flotilla/cluster';
+import { SessionLayer } from '@flotilla/cluster/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { CallHandler } from '../state-machine/call-handler.js';
 import { KvGroups } from '../state-machine/kv-groups.js';
@@ -36,10 +37,10 @@ export async function startKvNode(options: KvNodeOptions): Promise<KvNode> {
 
 /** Like `groupsWithSessions`, for a node that runs a typed state machine. */
 export function groupsWithCalls(handlerOf: (groups: KvGroups) => CallHandler): KvGroups {
-  return new KvGroups((machine) => new SessionStateMachine(machine), handlerOf);
+  return new KvGroups((machine) => new SessionLayer(machine), handlerOf);
 }
 
 /** Stores whose writes are applied exactly once, also when a client sends one again. */
 export function groupsWithSessions(): KvGroups {
-  return new KvGroups((machine) => new SessionStateMachine(machine));
+  return new KvGroups((machine) => new SessionLayer(machine));
 }

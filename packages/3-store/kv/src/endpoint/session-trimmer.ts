@@ -1,10 +1,10 @@
-import { DEFAULT_SESSION_LIMITS, type SessionStateMachine } from '@flotilla/cluster/internal';
+import { DEFAULT_SESSION_LIMITS, type SessionLayer } from '@flotilla/cluster/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import { OWNER_BYTES } from '../access/subject-sessions.js';
 import type { EndpointContext } from './endpoint-context.js';
 
-type Sessions = SessionStateMachine['sessions'];
+type Sessions = SessionLayer['sessions'];
 
 /** Memory that a session with one result takes on the heap, in bytes; measured on Node 24. */
 export const SESSION_BYTES = 900;

@@ -1,4 +1,4 @@
-import type { ClusterNode, SessionStateMachine, StateMachine } from '@flotilla/cluster';
+import type { ClusterNode, SessionLayer, StateMachine } from '@flotilla/cluster/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { StorageQuota } from '../quota/storage-quota.js';
 import type { CallHandler, FileHandler, Handler, MachinesReport } from './call-handler.js';
@@ -120,7 +120,7 @@ export class KvGroups {
   }
 
   /** The sessions of each group that has some. @internal */
-  *sessionTables(): Generator<readonly [group: number, sessions: SessionStateMachine['sessions']], void, undefined> {
+  *sessionTables(): Generator<readonly [group: number, sessions: SessionLayer['sessions']], void, undefined> {
     for (const [group, machine] of this.#wrapped) if (hasSessions(machine)) yield [group, machine.sessions];
   }
 
@@ -162,7 +162,7 @@ export function machineStatus(groups: KvGroups): { readonly machines?: MachinesR
   return machines === undefined ? {} : { machines };
 }
 
-/** Whether it is a SessionStateMachine. Importing that class would load it in programs without sessions. */
-function hasSessions(machine: StateMachine): machine is SessionStateMachine {
+/** Whether it is a SessionLayer. Importing that class would load it in programs without sessions. */
+function hasSessions(machine: StateMachine): machine is SessionLayer {
   return 'sessions' in machine;
 }

@@ -1,5 +1,6 @@
 import {
   type CallOptions,
+  type CommandCallOptions,
   damageEvent,
   ONLY_GROUP,
   RaftNode,
@@ -90,7 +91,7 @@ export class GroupNode extends RaftNode implements GroupServer {
     void this.#catchUp();
   }
 
-  override call(command: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+  override call(command: Uint8Array, options?: CommandCallOptions): Promise<Uint8Array> {
     return this.#run(() => super.call(command, options));
   }
 

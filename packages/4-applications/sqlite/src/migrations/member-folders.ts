@@ -8,7 +8,7 @@ import {
   newestMember,
   readStoppedMember,
   replayMember,
-  SessionStateMachine,
+  SessionLayer,
   type StoppedMember,
 } from '@flotilla/cluster/internal';
 import { aborted, FlotillaError, invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
@@ -75,7 +75,7 @@ async function replayCopy(member: StoppedMember, path: string): Promise<void> {
     if (existsSync(original + suffix)) await copyPrivately(original + suffix, path + suffix);
   const database = new ReplayedDatabase(original, path);
   try {
-    await replayMember(member, new SessionStateMachine(database) as DiskMachine, folder);
+    await replayMember(member, new SessionLayer(database) as DiskMachine, folder);
     database.checkReplayedValues();
   } finally {
     await database.close();

@@ -1,4 +1,4 @@
-import type { ClusterNode, SessionStateMachine } from '@flotilla/cluster';
+import type { ClusterNode, SessionLayer } from '@flotilla/cluster/internal';
 import { type MemberServices, resultKnownTo, servicesOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { groupNotFound } from '@flotilla/kv/internal/endpoint';
@@ -9,7 +9,7 @@ import type { TenantReplica } from './tenant-replica.js';
 
 interface Machines {
   readonly tenants: TenantMachine;
-  readonly sessions: SessionStateMachine;
+  readonly sessions: SessionLayer;
 }
 
 /** The replicas on one member. */

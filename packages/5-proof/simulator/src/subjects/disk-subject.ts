@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import { type CommandCallOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import { invariant, isFlotillaError, timedOut } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
@@ -13,6 +13,8 @@ import type { Subject, Workload, WorkloadContext } from './subject.js';
 /** A call to a node that dies never ends, so its client gives up after this time (virtual ms). */
 const ANSWER_MS = 12_000;
 const RETRY_MS = 100;
+/** The longest pause before a call with an idempotency key is repeated (virtual ms). */
+const REPEAT_MS_MAX = 2_000;
 /** Enough to reach every group. */
 const KEYS = 32;
 
@@ -38,7 +40,7 @@ export function memoryLedgerSubject(): Subject {
   return { ...diskSubject(), application: { open: () => ({ stateMachine }) } };
 }
 
-/** The same clients, for a ledger whose `apply` is asynchronous. */
+/** The same clients, for a ledger whose `apply` is asynchronous. They repeat some calls, with idempotency keys. */
 export function asynchronousSubject(state: 'disk' | 'memory'): Subject {
   return {
     ...diskSubject(),
@@ -49,6 +51,7 @@ export function asynchronousSubject(state: 'disk' | 'memory'): Subject {
         return { stateMachine: () => new SessionStateMachine(withDelays(ledger(), runtime)) };
       },
     },
+    workload: (context) => new LedgerWorkload(context, true),
   };
 }
 
@@ -63,7 +66,10 @@ class LedgerWorkload implements Workload {
   readonly #answers = new Map<string, number | undefined>();
   #isStopped = false;
 
-  constructor(context: WorkloadContext) {
+  readonly #usesKeys: boolean;
+
+  constructor(context: WorkloadContext, usesKeys: boolean = false) {
+    this.#usesKeys = usesKeys;
     this.#context = context;
     this.#runtime = context.cluster.world.createRuntime();
   }
@@ -81,19 +87,32 @@ class LedgerWorkload implements Workload {
     }
   }
 
-  /** Calls any node that runs. Resolves to whether it has answered. */
+  /** Resolves to whether a node has answered. */
   async #append(key: number, prng: Prng): Promise<boolean> {
+    const line = `${++this.operations} key ${key}`;
+    if (!this.#usesKeys || prng.chance(0.5)) return await this.#call(key, line, prng, {});
+    const options = { idempotencyKey: line };
+    await this.#call(key, line, prng, options);
+    await delay(this.#runtime, prng.integer(0, REPEAT_MS_MAX));
+    return await this.#call(key, line, prng, options);
+  }
+
+  /** Calls any node that runs. */
+  async #call(key: number, line: string, prng: Prng, options: CommandCallOptions): Promise<boolean> {
     const nodes = [...this.#context.cluster.nodes.values()].flatMap(({ running }) => running ?? []);
     if (nodes.length === 0) return false;
-    const line = `${++this.operations} key ${key}`;
     const deadline = { ms: ANSWER_MS, expired: (): Error => timedOut('call', ANSWER_MS) };
     try {
-      const call = (): Promise<Uint8Array> => prng.pick(nodes).call(`key ${key}`, utf8Encode(line));
-      this.#answers.set(line, Number(utf8Decode(await withDeadline(this.#runtime, deadline, call))));
+      const call = (): Promise<Uint8Array> => prng.pick(nodes).call(`key ${key}`, utf8Encode(line), options);
+      const answer = Number(utf8Decode(await withDeadline(this.#runtime, deadline, call)));
+      const first = this.#answers.get(line) ?? answer;
+      if (answer !== first) violated('exactly-once', `call ${line} was answered with the lines ${first} and ${answer}`);
+      this.#answers.set(line, answer);
       return true;
     } catch (error) {
       if (!isFlotillaError(error) || error.code === 'Internal') throw error;
-      if (error.outcome === 'definite') this.#answers.set(line, undefined);
+      // The refusal of one call with a key says nothing about the other.
+      if (error.outcome === 'definite' && options.idempotencyKey === undefined) this.#answers.set(line, undefined);
       return false;
     }
   }

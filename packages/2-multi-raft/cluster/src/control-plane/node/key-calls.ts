@@ -1,8 +1,15 @@
-import { utf8Encode } from '@flotilla/bytes/internal';
-import { badArgument, isBytes } from '@flotilla/errors/internal';
+import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
+import { badArgument, isBytes, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { nodeStops } from '../../host/errors.js';
 import { checkedCopy, checkedProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
+import {
+  CALL_OPTIONS,
+  callWithKey,
+  checkKeysLevel,
+  type CommandCallOptions,
+  KEYS_LEVEL,
+} from '../../host/session/keyed-command.js';
 import { type CallOptions, Retries } from '../../host/session/retries.js';
 import { SessionCalls } from '../../host/session/session-calls.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
@@ -24,14 +31,24 @@ export class KeyCalls {
     );
   }
 
-  async call(key: string | Uint8Array, command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    const vshard = vshardOf(key);
-    const own = checkedProposal(command, options, TIMED);
-    return this.#sessions.call(vshard, own, options);
+  async call(key: string | Uint8Array, command: Uint8Array, options: CommandCallOptions): Promise<Uint8Array> {
+    const bytes = bytesOf(key);
+    const [vshard, own] = [vshardOfKey(bytes), checkedProposal(command, options, CALL_OPTIONS)];
+    if (options.idempotencyKey === undefined) return this.#sessions.call(vshard, own, options);
+    const keyed = { vshard, scope: crc32c(bytes), key: options.idempotencyKey, command: own };
+    return callWithKey(this.#retries, keyed, options, (envelope) => {
+      const { vshards } = this.#lifecycle.requireWriter();
+      const { level, epoch } = this.#lifecycle.view.state;
+      // Under its first leader, a cluster raises its level as soon as all seeds have joined.
+      if (level < KEYS_LEVEL && epoch <= 1 && this.#lifecycle.config.maxClusterLevel >= KEYS_LEVEL)
+        throw notReady('idempotencyKey needs all seeds to have joined, with release 0.12');
+      checkKeysLevel(level);
+      return vshards.send(CALL_GROUP, vshard, envelope);
+    });
   }
 
   async query(key: string | Uint8Array, question: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    const vshard = vshardOf(key);
+    const vshard = vshardOfKey(bytesOf(key));
     const own = checkedCopy('question', question);
     checkWait(options, TIMED);
     return this.#retries.run('query', options, async () =>
@@ -40,9 +57,9 @@ export class KeyCalls {
   }
 }
 
-function vshardOf(key: string | Uint8Array): number {
-  if (typeof key === 'string') return vshardOfKey(utf8Encode(key));
-  if (isBytes(key)) return vshardOfKey(key);
+function bytesOf(key: string | Uint8Array): Uint8Array {
+  if (typeof key === 'string') return utf8Encode(key);
+  if (isBytes(key)) return key;
   throw badArgument('key', 'be a string or a Uint8Array', key);
 }
 

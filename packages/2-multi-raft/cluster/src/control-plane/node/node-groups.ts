@@ -11,6 +11,7 @@ import {
 import type { GroupObserver } from '../../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress } from '../../host/group/group-status.js';
 import { checkedProposal, checkWait } from '../../host/options/argument-checks.js';
+import type { CommandCallOptions } from '../../host/session/keyed-command.js';
 import type { CallOptions } from '../../host/session/retries.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import type { FullMember, QuotaReport } from '../members/full-members.js';
@@ -40,7 +41,7 @@ export abstract class NodeGroups extends NodeView {
    * Rejects with InvalidArgument, InvalidConfig, LimitExceeded, IncompatibleVersion, Timeout, SessionExpired, Aborted
    * or Shutdown. If `outcome` is `unknown`, the command is applied once or never.
    */
-  call(key: string | Uint8Array, command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+  call(key: string | Uint8Array, command: Uint8Array, options: CommandCallOptions = {}): Promise<Uint8Array> {
     return this.#calls.call(key, command, options);
   }
 

@@ -6,7 +6,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { decodeSessionResult } from '../../host/session/session-result.js';
-import { hasSessions } from '../../host/session/session-state-machine.js';
+import { hasSessions } from '../../host/session/session-layer.js';
 import type { Peers } from '../control/peers.js';
 import { type LeaderFinder, throughVoters } from '../control/through-leader.js';
 import type { MetadataView } from '../metadata/metadata-view.js';

@@ -4,7 +4,7 @@ import { SESSION_GENERATION_MS } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink } from '../group/completion-sink.js';
 import { encodeNextGeneration } from './session-generations.js';
-import { hasSessions } from './session-state-machine.js';
+import { hasSessions } from './session-layer.js';
 
 /** Interval between checks of the led groups, in ms. */
 const SCAN_MS = 1_000;

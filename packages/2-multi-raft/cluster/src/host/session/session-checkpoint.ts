@@ -24,7 +24,7 @@ async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void, un
   yield bytes;
 }
 
-async function joined(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+export async function joined(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const writer = new ByteWriter(1_024);
   for await (const chunk of chunks) writer.raw(chunk);
   return writer.take();

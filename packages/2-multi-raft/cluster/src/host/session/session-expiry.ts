@@ -2,7 +2,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink } from '../group/completion-sink.js';
-import { hasSessions, type SessionStateMachine } from './session-state-machine.js';
+import { hasSessions, type SessionLayer } from './session-layer.js';
 
 /** The most sessions that one proposal expires. */
 const EXPIRED_AT_ONCE_MAX = 1_000;
@@ -60,11 +60,14 @@ export class SessionExpiry implements Disposable {
 
   #scan(): void {
     for (const group of this.#groups.set.all()) {
-      if (group.isLeader && hasSessions(group.machine)) this.#expireIdle(group.id, group.machine);
+      if (!group.isLeader || !hasSessions(group.machine)) continue;
+      this.#expireIdle(group.id, group.machine);
+      const entry = group.machine.upkeep?.(this.#runtime.now(), group.raw.term);
+      if (entry !== undefined) this.#groups.submit(group.id, entry, this.#sink, 0);
     }
   }
 
-  #expireIdle(group: number, machine: SessionStateMachine): void {
+  #expireIdle(group: number, machine: SessionLayer): void {
     const now = this.#runtime.now();
     const { sessions } = machine;
     const samples = this.#samples.get(group) ?? [];

@@ -1,383 +1,211 @@
-import { encode, varint } from '@flotilla/bytes/internal';
-import { type FlotillaError, invalidArgument, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
-import type { Split, SplitHistory } from '@flotilla/routing';
-import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire/internal';
-import { applyAtOnce, applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
-import type { Erasable } from '../erasable.js';
+import { type Codec, crc32c, decode, encode, prefixed, u8, varint } from '@flotilla/bytes/internal';
+import {
+  FlotillaError,
+  invalidArgument,
+  isBytes,
+  isFlotillaError,
+  malformed,
+  overloaded,
+} from '@flotilla/errors/internal';
+import type { Split } from '@flotilla/routing';
+import { encodeSessionEnvelope } from '@flotilla/wire/internal';
+import { isOnDisk } from '../group/machine-checks.js';
 import { isThenable } from '../group/machine-turns.js';
 import { checkStateMachine } from '../options/argument-checks.js';
-import type { RunningAhead } from '../running-ahead.js';
-import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
+import { NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
-import { decodeJointEnvelope, type JointEnvelope, NOT_NEW } from './joint-envelope.js';
-import { decodeResultErasure, eraseResults } from './result-erasure.js';
-import { checkpointWithSessions, readCheckpoint } from './session-checkpoint.js';
-import { decodeNextGeneration, SessionGenerations } from './session-generations.js';
-import { applyTogether, enterSession, knownResultIn, knownResultOf, sessionVshard } from './session-requests.js';
-import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
-import { type ReadSessions, readSessions, sessionSnapshot, type SessionState } from './session-snapshot.js';
-import {
-  copyOfSession,
-  DEFAULT_SESSION_LIMITS,
-  type Session,
-  type SessionLimits,
-  SessionTable,
-} from './session-table.js';
+import { KeyRecords, nameOf, RECORDS_BYTES_MAX, TICK_MS } from './key-records.js';
+import { KEYED, KEYED_COMMAND, type KeyedCommand } from './keyed-command.js';
+import { joined } from './session-checkpoint.js';
+import { SessionGenerations } from './session-generations.js';
+import { SessionLayer } from './session-layer.js';
+import { EMPTY_RESULT, failedResult } from './session-result.js';
+import { readSessions, sessionSnapshot } from './session-snapshot.js';
+import { DEFAULT_SESSION_LIMITS, type SessionLimits } from './session-table.js';
+import { afterRecords, readRecords, withRecords } from './stored-records.js';
 
-/**
- * Results are trimmed whenever the index passes a multiple of this. The log decides that point; the end of a batch
- * would differ between replicas.
- */
-const TRIM_EVERY = 64;
-
-/** The highest first byte of a session envelope that this version knows. */
-const FORMAT_MAX = 6;
+/** First byte of the entry that ages the idempotency keys. The present tick follows. */
+const TICK_ENTRY = 134;
+const TICK: Codec<number> = /* @__PURE__ */ prefixed(u8, TICK_ENTRY, 'not a tick', varint);
 
 type Results = readonly Uint8Array[];
 
-/** How to handle the pending result of a wrapped command. */
-interface Pending {
-  /** Position in the array of results. */
-  readonly at: number;
-  readonly session: Session | undefined;
-  readonly sequence: number;
-}
-
-/** A retry of a command in the same run, whose result is not known yet. */
-interface Repeated {
-  readonly at: number;
-  readonly session: Session;
-  readonly sequence: number;
+/** Commands that go to the sessions in one call. */
+interface Run {
+  readonly commands: Command[];
+  /** The place of each one's result. */
+  readonly places: number[];
+  /** The keyed ones among them, by name, in the order of the log. */
+  readonly keyed: Map<string, { readonly keyed: KeyedCommand; readonly at: number }>;
 }
 
 /**
- * Wraps a state machine so that each command of a session is applied exactly once, however often it appears in the log
- * (thesis, section 6.3). Commands are wire's session envelopes; results begin with the byte that `decodeSessionResult`
- * reads.
- *
- * A command may open its session, if that has never existed. One that has no session, or whose sequence was
- * acknowledged, is answered with SessionExpired and never applied. The sessions are part of the snapshot.
- *
- * The entries of a split go to `GroupSplits`. The child gets the sessions that it may need, and later commands for its
- * vShards get WrongOwner here.
+ * Wraps a state machine so that each `call` is applied exactly once, however often it appears in the log: by sessions
+ * (thesis, section 6.3), or by its idempotency key. Both are part of snapshots and checkpoints, and move in a split.
  */
-export class SessionStateMachine<Inner extends StateMachine = StateMachine> implements StateMachine {
-  /** @internal */
-  readonly leavesCommandsUnchanged = true;
-  readonly inner: StateMachine;
-  /** These exist if the wrapped machine is on disk. The sessions are then part of each checkpoint's record. */
-  declare readonly open?: NonNullable<StateMachine['open']>;
-  declare readonly checkpoint?: NonNullable<StateMachine['checkpoint']>;
-  declare readonly close?: NonNullable<StateMachine['close']>;
-  #table: SessionTable;
-  #lastIndex = 0;
-  readonly #splits: GroupSplits;
-  #run: Command[] = [];
-  #pending: Pending[] = [];
-  #repeated: Repeated[] = [];
+export class SessionStateMachine<Inner extends StateMachine = StateMachine> extends SessionLayer<Inner> {
+  #records = new KeyRecords();
+  /** Since when this replica, as leader, has seen the present tick. Not replicated. */
+  #seen: { readonly term: number; readonly tick: number; readonly atMs: number } | undefined;
 
   /** @throws {FlotillaError} InvalidArgument if the methods of the machine do not fit together */
   constructor(inner: Inner, limits: Partial<SessionLimits> = {}) {
     checkStateMachine('machine', inner);
-    this.inner = inner;
-    this.#table = new SessionTable({ ...DEFAULT_SESSION_LIMITS, ...limits });
-    this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
-    if (!isOnDisk(inner)) return;
-    if (inner.fork !== undefined && inner.runningAhead === undefined)
+    if (isOnDisk(inner) && inner.fork !== undefined && inner.runningAhead === undefined)
       throw invalidArgument('machine.fork', 'the groups of a machine on disk are not split, so remove this method');
-    this.open = (replica) => this.#open(inner, replica);
-    this.checkpoint = async (record) => {
-      const store = inner.runningAhead?.pinCheckpoint() ?? ((bytes: Uint8Array) => inner.checkpoint(bytes));
-      await store(await checkpointWithSessions(this.#state, record));
-    };
-    this.close = () => inner.close();
+    super(inner, limits);
+    const { open, checkpoint } = this;
+    if (open === undefined || checkpoint === undefined) return;
+    Object.assign(this, {
+      open: async (replica: Parameters<typeof open>[0]) => this.#adoptRecord(await open(replica)),
+      checkpoint: (record: Uint8Array) => checkpoint(withRecords(this.#records.pin(), record)),
+    });
   }
 
-  async #open(inner: DiskMachine, replica: Parameters<DiskMachine['open']>[0]): Promise<Uint8Array | undefined> {
-    const stored = await inner.open(replica);
+  async #adoptRecord(stored: Uint8Array | undefined): Promise<Uint8Array | undefined> {
     if (!isBytes(stored)) return stored;
-    const { record, ...sessions } = await readCheckpoint(stored, this.#table.limits);
-    this.#adopt(sessions);
-    return record;
+    const { pinned, rest } = await readRecords(afterRecords(undefined, [stored]));
+    this.#records = new KeyRecords(pinned);
+    return await joined(rest);
   }
 
-  /** The sessions, read-only. */
-  get sessions(): Readonly<Pick<SessionTable, 'size' | 'bytes' | 'changes' | 'all'>> {
-    return this.#table;
-  }
-
-  /** The generation that new sessions name (0: none yet), and whether any ended session is still remembered. */
-  get generations(): { readonly current: number; readonly hasEnded: boolean } {
-    return this.#table.generations;
-  }
-
-  get bytes(): number {
-    return this.inner.bytes ?? 0;
-  }
-
-  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
-    return this.inner.vshardSizes?.() ?? [];
-  }
-
-  keyspaceSizes(): Iterable<ReadonlyMap<number, number>> {
-    return this.inner.keyspaceSizes?.() ?? [];
-  }
-
-  get isShortOfMemory(): boolean {
-    return this.inner.isShortOfMemory === true;
-  }
-
-  get mayLag(): boolean {
-    return this.inner.mayLag === true;
-  }
-
-  /** @internal */
-  get isSplitting(): boolean {
-    return this.#splits.held !== undefined;
-  }
-
-  /** @internal */
-  get runningAhead(): RunningAhead | undefined {
-    return this.inner.runningAhead;
-  }
-
-  /** @internal */
-  get erasable(): Erasable | undefined {
-    return this.inner.erasable;
-  }
-
-  get restoresInSlices(): boolean {
-    return this.inner.restoresInSlices === true;
-  }
-
-  /** The splits of this group, up to the applied index. */
-  get splits(): SplitHistory {
-    return this.#splits.history;
-  }
-
-  /** The first state of the newest child; undefined once the child has it. */
-  get heldFork(): Pick<HeldFork, 'child' | 'pin'> | undefined {
-    return this.#splits.held;
-  }
-
-  prepareFork(split: Split): boolean {
-    return this.#splits.prepare(split);
-  }
-
-  refusal(command: Uint8Array): FlotillaError | undefined {
+  override refusal(command: Uint8Array): FlotillaError | undefined {
+    if (command[0] !== KEYED_COMMAND && command[0] !== TICK_ENTRY) return super.refusal(command);
     try {
-      if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
-      if ((decodeNextGeneration(command) ?? decodeResultErasure(command)) !== undefined) return undefined;
-      if (this.runningAhead !== undefined && decodeJointEnvelope(command) !== undefined) return undefined;
-      const envelope = decodeSessionEnvelope(command);
-      if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
-      if (envelope.kind !== 'command') return undefined;
-      const refusal = this.inner.refusal?.(envelope.command);
-      // The retry of a command that was applied only fetches its result.
-      return refusal && this.#table.hasResult(envelope.clientId, sessionVshard(envelope), envelope.sequence)
-        ? undefined
-        : refusal;
+      if (command[0] === TICK_ENTRY) return void decodeTick(command);
+      const keyed = decodeKeyed(command);
+      // A repeat only fetches its result.
+      if (this.#records.get(nameOf(keyed)) !== undefined) return undefined;
+      if (this.#records.bytes >= RECORDS_BYTES_MAX) return overloaded('bytes of idempotency keys', RECORDS_BYTES_MAX);
+      return this.inner.refusal?.(keyed.command);
     } catch (error) {
       if (isFlotillaError(error)) return error;
       throw error;
     }
   }
 
-  /** It is synchronous if the wrapped machine is. */
-  apply(
-    commands: readonly Command[],
-  ): ReturnType<Inner['apply']> extends readonly Uint8Array[]
-    ? readonly Uint8Array[]
-    : readonly Uint8Array[] | Promise<readonly Uint8Array[]> {
+  /** @internal A new leader waits a whole tick, so keys last longer through elections, and never less. */
+  override upkeep(nowMs: number, term: number): Uint8Array | undefined {
+    const { size, tick } = this.#records;
+    const seen = this.#seen?.term === term && this.#seen.tick === tick ? this.#seen : undefined;
+    const isDue = size > 0 && seen !== undefined && nowMs - seen.atMs >= TICK_MS;
+    if (seen === undefined || size === 0 || isDue) this.#seen = { term, tick, atMs: nowMs };
+    return isDue ? encode(TICK, tick) : undefined;
+  }
+
+  override apply(commands: readonly Command[]): ReturnType<SessionLayer<Inner>['apply']> {
+    if (!commands.some(({ data }) => data[0] === KEYED_COMMAND || data[0] === TICK_ENTRY)) return super.apply(commands);
     const results = commands.map(() => EMPTY_RESULT);
-    return this.#applyFrom(0, commands, results) as ReturnType<SessionStateMachine<Inner>['apply']>;
+    return this.#applyFrom(0, commands, results) as ReturnType<SessionLayer<Inner>['apply']>;
   }
 
-  /** Goes on at the same command once an asynchronous machine has answered. */
   #applyFrom(first: number, commands: readonly Command[], results: Uint8Array[]): Results | Promise<Results> {
-    for (let at = first; at < commands.length; at++) {
-      const command = commands[at] as Command;
-      const trims = Math.floor(command.index / TRIM_EVERY) !== Math.floor(this.#lastIndex / TRIM_EVERY);
-      const split = decodeSplitCommand(command.data);
-      const joint = decodeJointEnvelope(command.data);
-      const erased = decodeResultErasure(command.data);
-      // These steps need the results of all earlier commands.
-      const flushing = trims || (split ?? joint ?? erased) !== undefined ? this.#flush(results) : undefined;
-      if (flushing !== undefined) return flushing.then(() => this.#applyFrom(at, commands, results));
-      this.#lastIndex = command.index;
-      if (trims) this.#table.trim();
-      if (joint !== undefined) results[at] = okResult(this.#applyJoint(command, joint));
-      else if (split !== undefined) this.#splits.apply(split);
-      else if (erased !== undefined) eraseResults(this.#table, erased);
-      else this.#enqueue(command, at, results);
-    }
-    return this.#flush(results)?.then(() => results) ?? results;
-  }
-
-  #applyJoint({ index, term }: Command, { requests, command: data }: JointEnvelope): Uint8Array {
-    let result = NOT_NEW;
-    applyTogether(this.#table, requests, () => {
-      [result = NOT_NEW] = applyAtOnce(this.inner, [{ index, term, data }]);
-      return result.length === 0;
-    });
-    return result;
-  }
-
-  /** Moves the sessions of the vShards or keyspaces that leave into the child's first state. */
-  #withSessions({ vshards, keyspaces }: Split, inner: ForkedState): ForkedState {
-    invariant(this.#run.length === 0, 'a fork has the results of all earlier commands');
-    const sessions = this.#table.extract(new Set(vshards), keyspaces !== undefined);
-    const generations = new SessionGenerations(this.#table.generations.open);
-    return {
-      ...sessionSnapshot({ lastIndex: 0, sessions, generations, splits: NEVER_SPLIT }, inner),
-      handOver: (child) => {
-        // Any other child, also one from another copy of this package, is restored from the bytes.
-        if (!(#table in child) || inner.handOver?.(child.inner) !== true) return false;
-        child.#table = new SessionTable(child.#table.limits, new SessionGenerations(generations.open));
-        for (const each of sessions) child.#table.restore(copyOfSession(each));
-        return true;
-      },
-    };
-  }
-
-  #enqueue(command: Command, at: number, results: Uint8Array[]): void {
-    const next = decodeNextGeneration(command.data);
-    if (next !== undefined) return this.#table.generations.replace(next.from, next.to);
-    const envelope = decode(command);
-    if (envelope.kind === 'malformed') {
-      results[at] = failedResult(envelope.error);
-      return;
-    }
-    // This refusal is not stored in the session: the retry at the new owner must be applied.
-    const hasVshard = envelope.kind === 'command' || envelope.kind === 'register';
-    const moved = hasVshard ? this.#splits.history.refusal(envelope.vshard) : undefined;
-    if (moved !== undefined) {
-      results[at] = failedResult(moved);
-      return;
-    }
-    switch (envelope.kind) {
-      case 'bare':
-        this.#pending.push({ at, session: undefined, sequence: 0 });
-        this.#run.push({ index: command.index, term: command.term, data: envelope.command });
-        return;
-      case 'command':
-        this.#enqueueSessionCommand(command, envelope, at, results);
-        return;
-      case 'register': {
-        const { stamp } = this.#table.open(envelope.clientId, envelope.vshard, envelope.ttlMs, envelope.stamp);
-        if (envelope.stamp !== undefined) results[at] = okResult(encode(varint, stamp));
-        return;
+    for (let at = first; at < commands.length;) {
+      const run: Run = { commands: [], places: [], keyed: new Map() };
+      while (at < commands.length && this.#gather(commands[at] as Command, at, run, results)) at++;
+      const applied: Results | Promise<Results> = run.commands.length === 0 ? [] : super.apply(run.commands);
+      if (!isThenable(applied)) {
+        this.#store(run, applied, results);
+        continue;
       }
-      case 'expire':
-        for (const { clientId, vshard, sequence } of envelope.sessions) this.#table.end(clientId, vshard, sequence);
+      const next = at;
+      return applied.then((awaited) => (this.#store(run, awaited, results), this.#applyFrom(next, commands, results)));
     }
+    return results;
   }
 
-  #enqueueSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
-    const { sequence } = envelope;
-    const session = enterSession(this.#table, envelope);
-    const known = knownResultIn(session, envelope);
-    if (session === undefined || known !== undefined) {
-      if (session !== undefined && known?.length === 0) this.#repeated.push({ at, session, sequence });
-      else results[at] = known as Uint8Array;
-      return;
+  /** Adds a command to the run, or answers it. Returns false if it needs the run's effects first. */
+  #gather(command: Command, at: number, run: Run, results: Uint8Array[]): boolean {
+    const { data } = command;
+    const [isEmpty, lastGathered] = [run.commands.length === 0, run.commands.at(-1)];
+    // A fork takes the records of all earlier commands, and decides where later ones belong.
+    if (!isEmpty && (data[0] === TICK_ENTRY || isOfSplit(command) || isOfSplit(lastGathered))) return false;
+    if (data[0] === TICK_ENTRY) {
+      this.#records.advance(decodeTick(data));
+      return true;
     }
-    this.#table.reserve(session, sequence);
-    this.#pending.push({ at, session, sequence });
-    this.#run.push({ index: command.index, term: command.term, data: envelope.command });
-  }
-
-  /** Applies the gathered commands to the wrapped machine in one call. Returns a promise only if that does. */
-  #flush(results: Uint8Array[]): Promise<void> | undefined {
-    invariant(this.#pending.length === this.#run.length, 'each gathered command has a place for its result');
-    invariant(this.#run.length > 0 || this.#repeated.length === 0, 'a retry waits only for a gathered command');
-    if (this.#run.length === 0) return undefined;
-    const run = this.#run;
-    const pending = this.#pending;
-    const repeated = this.#repeated;
-    this.#run = [];
-    this.#pending = [];
-    this.#repeated = [];
-    const inner = applyChecked(this.inner, run);
-    if (isThenable(inner)) return inner.then((awaited) => this.#store(awaited, pending, repeated, results));
-    this.#store(inner, pending, repeated, results);
-    return undefined;
-  }
-
-  #store(inner: Results, pending: readonly Pending[], repeated: readonly Repeated[], results: Uint8Array[]): void {
-    const bySession = repeated.length > 0 ? new Map<Session, Map<number, Uint8Array>>() : undefined;
-    for (let k = 0; k < pending.length; k++) {
-      const { at, session, sequence } = pending[k] as Pending;
-      const result = okResult(inner[k] as Uint8Array);
-      results[at] = result;
-      if (session === undefined) continue;
-      this.#table.store(session, sequence, result);
-      if (bySession === undefined) continue;
-      const ofSession = bySession.get(session) ?? new Map<number, Uint8Array>();
-      bySession.set(session, ofSession.set(sequence, result));
+    let passed = command;
+    if (data[0] === KEYED_COMMAND) {
+      const keyed = decodeKeyed(data);
+      const name = nameOf(keyed);
+      if (run.keyed.has(name)) return false;
+      const known = this.#knownResult(keyed, name);
+      if (known !== undefined) {
+        results[at] = known;
+        return true;
+      }
+      run.keyed.set(name, { keyed, at });
+      passed = { ...command, data: encodeSessionEnvelope({ kind: 'bare', command: keyed.command }) };
     }
-    for (const { at, session, sequence } of repeated) {
-      const result = bySession?.get(session)?.get(sequence);
-      invariant(result !== undefined, 'a retry gets the result of its first attempt');
-      results[at] = result;
-    }
+    run.commands.push(passed);
+    run.places.push(at);
+    return true;
   }
 
-  /**
-   * All sessions end and all generations close: a lost command may have been answered, and its retry must not be
-   * applied a second time.
-   */
-  repaired(wallClockMs: number): void {
-    this.#table = new SessionTable(this.#table.limits);
-    this.inner.repaired?.(wallClockMs);
+  /** The result of a keyed command that must not be applied. */
+  #knownResult(keyed: KeyedCommand, name: string): Uint8Array | undefined {
+    const moved = this.splits.refusal(keyed.vshard);
+    if (moved !== undefined) return failedResult(moved);
+    const record = this.#records.get(name);
+    if (record === undefined) return undefined;
+    if (record.checksum !== crc32c(keyed.command))
+      return failedResult(invalidArgument('idempotencyKey', 'this key was used for another command; nothing was done'));
+    return record.result?.slice() ?? failedResult(resultNotKept());
   }
 
-  get #state(): SessionState {
-    const { generations } = this.#table;
-    return { lastIndex: this.#lastIndex, sessions: [...this.#table.all()], generations, splits: this.#splits };
+  #store({ places, keyed: all }: Run, applied: Results, results: Uint8Array[]): void {
+    for (const [index, at] of places.entries()) results[at] = applied[index] as Uint8Array;
+    for (const { keyed, at } of all.values())
+      this.#records.remember(keyed, crc32c(keyed.command), results[at] as Uint8Array);
   }
 
-  snapshot(): PinnedSnapshot {
-    return sessionSnapshot(this.#state, this.inner.snapshot());
+  /** @internal */
+  protected override wrapFork(split: Split, inner: ForkedState): ForkedState {
+    const forked = super.wrapFork(split, inner);
+    const leaving = this.#records.extract(new Set(split.vshards));
+    if (leaving.records.length === 0) return forked;
+    return { read: () => afterRecords(leaving, forked.read()), release: () => forked.release() };
   }
 
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { rest, ...sessions } = await readSessions(chunks, this.#table.limits);
-    await restoreChecked(this.inner, rest);
-    this.#adopt(sessions);
+  override snapshot(): PinnedSnapshot {
+    const [records, pinned] = [this.#records.pin(), super.snapshot()];
+    return { read: () => afterRecords(records, pinned.read()), release: () => pinned.release() };
   }
 
-  #adopt({ table, lastIndex, splits }: Omit<ReadSessions, 'rest'>): void {
-    this.#table = table;
-    this.#lastIndex = lastIndex;
-    this.#splits.restore(splits);
+  override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { pinned, rest } = await readRecords(chunks);
+    await super.restore(rest);
+    this.#records = new KeyRecords(pinned);
   }
 }
 
 /**
- * Decodes the envelope of a command. Malformed bytes of a known format give the same error on every replica and
- * version.
+ * Turns the snapshot of a `SessionStateMachine` into one for a new cluster. It keeps the idempotency keys, and has no
+ * sessions and no splits.
  *
- * @throws MalformedFrame for a format that this version does not know. Another replica may know it and apply it, so it
- * must stop the group here and never be skipped.
+ * @throws MalformedFrame, IncompatibleVersion
  */
-function decode(command: Command): SessionEnvelope | { readonly kind: 'malformed'; readonly error: FlotillaError } {
-  try {
-    return decodeSessionEnvelope(command.data);
-  } catch (error) {
-    if (isFlotillaError(error, 'MalformedFrame') && (command.data[0] ?? 0) <= FORMAT_MAX)
-      return { kind: 'malformed', error };
-    throw error;
-  }
+export async function* withoutSessions(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+  const { pinned, rest: withSessions } = await readRecords(chunks);
+  const { rest } = await readSessions(withSessions, DEFAULT_SESSION_LIMITS);
+  const none = { lastIndex: 0, sessions: [], generations: new SessionGenerations(), splits: NEVER_SPLIT };
+  yield* afterRecords(pinned, sessionSnapshot(none, { read: () => rest, release: () => undefined }).read());
 }
 
-/** The result that a command would get without being applied. Undefined if it is new. */
-export function resultKnownTo({ sessions }: SessionStateMachine, request: SessionCommand): Uint8Array | undefined {
-  return knownResultOf(sessions as SessionTable, request);
+function isOfSplit(command: Command | undefined): boolean {
+  return command !== undefined && decodeSplitCommand(command.data) !== undefined;
 }
 
-/** Checks members and not the class, because the machine may come from another copy of this package. */
-export function hasSessions(machine: StateMachine): machine is SessionStateMachine {
-  return 'inner' in machine && typeof (machine as Partial<SessionStateMachine>).sessions?.all === 'function';
+function decodeKeyed(bytes: Uint8Array): KeyedCommand {
+  return decode(KEYED, bytes, malformed('keyed command'));
+}
+
+function decodeTick(bytes: Uint8Array): number {
+  return decode(TICK, bytes, malformed('tick of idempotency keys'));
+}
+
+function resultNotKept(): FlotillaError {
+  const message = 'the first command with this idempotencyKey was applied, but its result was too large to keep';
+  return new FlotillaError('SessionExpired', { message, details: { session: '' }, outcome: 'unknown' });
 }

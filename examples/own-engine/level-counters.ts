@@ -1,7 +1,14 @@
 // The engine: counters in LevelDB. A command is the name of the counter to increment, and a question is a name too.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { ClassicLevel } from 'classic-level';
-import type { Command, PinnedSnapshot, StateMachine } from 'flotilla';
+import {
+  type AnsweredEntry,
+  type Command,
+  type PinnedSnapshot,
+  type QueryRange,
+  type StateMachine,
+  vshardOfKey,
+} from 'flotilla';
 
 const NAME_BYTES_MAX = 1_024;
 /** Counters in one chunk of a snapshot. */
@@ -45,6 +52,15 @@ export class LevelCounters implements StateMachine {
 
   async query(question: Uint8Array): Promise<Uint8Array> {
     return Buffer.from(await this.#countOf(Buffer.from(question).toString()));
+  }
+
+  // Its question is the beginning of the names that are wanted.
+  async *queryAll(start: Uint8Array, { vshards, after }: QueryRange): AsyncGenerator<AnsweredEntry> {
+    for await (const [key, count] of this.#countsFrom(after ?? start)) {
+      if (!key.subarray(0, start.length).equals(start)) return;
+      if (after !== undefined && key.equals(after)) continue;
+      if (vshards.has(vshardOfKey(key))) yield { key, value: Buffer.from(count) };
+    }
   }
 
   async checkpoint(record: Uint8Array): Promise<void> {
@@ -94,6 +110,23 @@ export class LevelCounters implements StateMachine {
 
   async #countOf(name: string): Promise<string> {
     return this.#unsaved.get(name) ?? (await this.#db.get(this.#prefix + name)) ?? '0';
+  }
+
+  /** Merges the saved and the unsaved counters in the order of LevelDB, which is that of their names' bytes. */
+  async *#countsFrom(first: Uint8Array): AsyncGenerator<[name: Buffer, count: string]> {
+    // A copy, in descending order, since a checkpoint may clear the map meanwhile.
+    const unsaved = Array.from(this.#unsaved, ([name, count]): [Buffer, string] => [Buffer.from(name), count])
+      .filter(([name]) => name.compare(first) >= 0)
+      .sort(([one], [other]) => other.compare(one));
+    const prefix = Buffer.from(this.#prefix);
+    const range = { gte: Buffer.concat([prefix, first]), lt: Buffer.from(endOf(this.#prefix)) };
+    for await (const [key, count] of this.#db.iterator<Buffer, string>({ ...range, keyEncoding: 'buffer' })) {
+      const name = key.subarray(prefix.length);
+      const earlier = unsaved.splice(unsaved.findLastIndex(([each]) => each.compare(name) > 0) + 1);
+      yield* earlier.toReversed();
+      if (earlier[0]?.[0].equals(name) !== true) yield [name, count];
+    }
+    yield* unsaved.toReversed();
   }
 
   async #deleteGarbage(): Promise<void> {

@@ -16,7 +16,7 @@ const RUNTIMES: readonly RuntimeName[] = ['node', 'deno', 'node', 'deno', 'node'
 const WRITES_PER_STEP = 20;
 const PATIENCE_MS = 120_000;
 
-test('each acknowledged key is counted once through kill -9 and new members, on Node and Deno', async () => {
+test('each acknowledged key is counted once, and listed once, through kill -9 and new members, on Node and Deno', async () => {
   await using folder = await temporaryFolder();
   await using running = new AsyncDisposableStack();
   const ports = await freePorts(2 * RUNTIMES.length);
@@ -98,7 +98,20 @@ test('each acknowledged key is counted once through kill -9 and new members, on 
       const counts = await countsAt(at, [...sure, ...unsure]);
       expect(sure.filter((name) => counts.get(name) !== 1)).toEqual([]);
       expect(unsure.filter((name) => counts.get(name)! > 1)).toEqual([]);
+      const listed = await until(`member ${at} lists`, () => listAt(at).catch(() => undefined), {
+        timeoutMs: PATIENCE_MS,
+      });
+      const names = new Set(listed.map(({ name }) => name));
+      expect([names.size, listed.filter(({ count }) => count !== 1)]).toEqual([listed.length, []]);
+      expect(sure.filter((name) => !names.has(name))).toEqual([]);
     }
+  }
+  async function listAt(at: number): Promise<{ name: string; count: number }[]> {
+    const text = await (await fetch(url(at, 'counters'))).text();
+    return text
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as { name: string; count: number });
   }
   async function countsAt(at: number, names: readonly string[]): Promise<Map<string, number>> {
     const counts = new Map<string, number>();

@@ -1,18 +1,36 @@
-// The HTTP routes: POST /counters/NAME increments a counter, and GET /counters/NAME reads it.
+// The HTTP routes: POST /counters/NAME increments a counter, and GET reads it. GET /counters lists all counters.
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage, RequestListener } from 'node:http';
+import { pipeline } from 'node:stream/promises';
 import { type BytesMember, isFlotillaError } from 'flotilla';
 
 type Answer = [status: number, body: unknown];
 
 export function routes(member: BytesMember): RequestListener {
   return (request, response) => {
+    if (request.method === 'GET' && /^\/counters(\?|$)/.test(request.url ?? '')) {
+      const prefix = new URLSearchParams(request.url?.slice('/counters'.length)).get('prefix') ?? '';
+      response.setHeader('content-type', 'application/x-ndjson');
+      // A failure breaks the connection, so that no client takes a part of the list for the whole.
+      return void pipeline(lines(member, prefix), response).catch(logUnlessClosed);
+    }
     void answer(member, request)
       .catch(failure)
       .then(([status, body]) => {
         response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
       });
   };
+}
+
+async function* lines(member: BytesMember, prefix: string): AsyncGenerator<string> {
+  for await (const { key, value } of member.queryAll(Buffer.from(prefix))) {
+    const [name, count] = [Buffer.from(key).toString(), Number(Buffer.from(value).toString())];
+    yield `${JSON.stringify({ name, count })}\n`;
+  }
+}
+
+function logUnlessClosed(error: NodeJS.ErrnoException): void {
+  if (error.code !== 'ERR_STREAM_PREMATURE_CLOSE') console.error(error);
 }
 
 async function answer(member: BytesMember, { method, url = '' }: IncomingMessage): Promise<Answer> {

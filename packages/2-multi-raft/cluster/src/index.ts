@@ -72,4 +72,13 @@ export type { SnapshotPolicy } from './host/snapshot/snapshot-policy.js';
 export type { GroupMember } from './standalone/group-members.js';
 export type { ProposeOptions } from './standalone/leader-waits.js';
 export type { MemberChange } from './standalone/member-change.js';
-export type { Command, ForkedState, PinnedSnapshot, RunningQuery, StateMachine } from './host/state-machine.js';
+export type {
+  AnsweredEntry,
+  Command,
+  ForkedState,
+  PinnedSnapshot,
+  QueryEntry,
+  QueryRange,
+  RunningQuery,
+  StateMachine,
+} from './host/state-machine.js';

@@ -69,6 +69,7 @@ export {
   replicaHoldersOf,
   reportEvent,
   retriesOf,
+  serveAllGroups,
   spiffeIdsOf,
   stopReplica,
   whenVoting,
@@ -81,6 +82,7 @@ export {
   isEmptyAccess,
   withTokensRevoked,
 } from './control-plane/metadata/access-state.js';
+export type { RunCall } from './control-plane/node/all-groups.js';
 export type { MetadataApi } from './control-plane/node/node-admin.js';
 export type { TokenKey } from './control-plane/metadata/access-state.js';
 export type { GroupRepair } from './control-plane/metadata/metadata-state.js';

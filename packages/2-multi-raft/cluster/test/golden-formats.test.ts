@@ -17,6 +17,7 @@ import {
   EMPTY_METADATA,
   encodeMetadataState,
 } from '../src/control-plane/metadata/metadata-state.js';
+import { pageRequestKind } from '../src/control-plane/node/page-requests.js';
 import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
 import { NODE_LOAD, FULL_NODE_LOAD } from '../src/control-plane/rebalancer/node-load.js';
 import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
@@ -267,6 +268,19 @@ const GOLDEN = [
   message('wanted replica', LIST_REPLICAS.question, 7, '0107'),
   message('replicas', LIST_REPLICAS.answer, [{ group: 7, founders: [1], members: [1, 2] }], '01070101020102'),
   message('call to a group', CALL_GROUP.question, { group: 1, vshard: 2, body: bytes }, '0102020708'),
+  message(
+    'request for a page',
+    pageRequestKind().question,
+    { group: 1, vshards: [2], after: bytes, question: bytes },
+    '01010201020708020708',
+  ),
+  message(
+    'page',
+    pageRequestKind().answer,
+    { kind: 'page', entries: [{ key: bytes, value: bytes }], cursor: bytes },
+    '010102070802070801020708',
+  ),
+  message('split in place of a page', pageRequestKind().answer, { kind: 'split', child: 3, vshards: [2] }, '02030102'),
   message('proposal to group 0', requests.METADATA_PROPOSE.question, bytes, '020708'),
   message('answer of group 0', requests.METADATA_PROPOSE.answer, { index: 2, term: 3, result: bytes }, '0203020708'),
   message(

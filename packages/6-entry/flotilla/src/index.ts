@@ -14,6 +14,7 @@ export type { BytesMember, BytesMemberOptions } from './replicate-groups.js';
 export type { MachinesOptions, MemberOptions } from '@flotilla/node/internal/server';
 export { vshardOfKey } from './vshard-of-key.js';
 export {
+  type AnsweredEntry,
   type CallOptions,
   CLUSTER_SETTINGS,
   ClusterNode,
@@ -34,6 +35,8 @@ export {
   MultiRaft,
   type MultiRaftOptions,
   type PinnedSnapshot,
+  type QueryEntry,
+  type QueryRange,
   type RunningQuery,
   RaftNode,
   type RaftNodeOptions,

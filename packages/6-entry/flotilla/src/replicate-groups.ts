@@ -1,5 +1,11 @@
-import { type ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
-import { checkStateMachine } from '@flotilla/cluster/internal';
+import {
+  type CallOptions,
+  type ClusterNode,
+  type QueryEntry,
+  SessionStateMachine,
+  type StateMachine,
+} from '@flotilla/cluster';
+import { checkStateMachine, type RunCall, serveAllGroups } from '@flotilla/cluster/internal';
 import { invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import type { EmbeddedServer, ServeOptions } from '@flotilla/node';
 import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
@@ -17,7 +23,13 @@ export interface BytesMemberOptions extends Omit<
  * A member of a cluster that has a state machine over bytes in each group. It has no keys, so its client only
  * administers.
  */
-export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 'query'> {}
+export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 'query'> {
+  /**
+   * Asks the machine's `queryAll` in every group. A loop gets each entry once, also through elections, moves and
+   * splits, or it throws. It holds at most four pages of about 1 MiB, and `timeoutMs` is for each page.
+   */
+  queryAll(question: Uint8Array, options?: CallOptions): AsyncIterable<QueryEntry>;
+}
 
 /** `replicate` for a function that makes state machines over bytes. */
 export async function replicateGroups(options: BytesMemberOptions): Promise<BytesMember> {
@@ -31,12 +43,13 @@ export async function replicateGroups(options: BytesMemberOptions): Promise<Byte
   const stateMachine = (): StateMachine => new SessionStateMachine(machine());
   const started = await startEmbedded(serveOptions, () => ({ stateMachine }));
   const { node } = started.open;
-  const run = (call: () => Promise<Uint8Array>): Promise<Uint8Array> =>
-    started.lifecycle.calls.run(() => inOwnContext(call));
+  const run: RunCall = (call) => started.lifecycle.calls.run(() => inOwnContext(call));
+  const allGroups = serveAllGroups(node, run);
   return {
     ...embeddedServerOf(started),
     call: (key, command, wait) => run(() => node.call(key, command, wait)),
     query: (key, question, wait) => run(() => node.query(key, question, wait)),
+    queryAll: (question, wait) => allGroups.query(question, wait),
   };
 }
 

@@ -11,6 +11,7 @@ import type { Peers } from './control/peers.js';
 import type { ClusterEvent } from './events/cluster-event.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
 import { replicaHolders } from './metadata/databases-mark.js';
+import { AllGroups, type RunCall } from './node/all-groups.js';
 import { retriesIn } from './node/key-calls.js';
 
 /** The other members of a node's cluster; undefined until it belongs to one. */
@@ -109,4 +110,9 @@ export async function recordDatabases(node: ClusterNode, nodes: readonly number[
 /** Repeats calls on behalf of a node. */
 export function retriesOf(node: ClusterNode): Retries {
   return retriesIn(node.internals());
+}
+
+/** Lets a node ask all groups, and answer the other members' requests for pages. Call it once for each node. */
+export function serveAllGroups(node: ClusterNode, run: RunCall): AllGroups {
+  return new AllGroups(node.internals(), run);
 }

@@ -34,6 +34,30 @@ export interface RunningQuery {
   readonly signal: AbortSignal;
 }
 
+/** The second argument of a machine's `queryAll`. */
+export interface QueryRange extends RunningQuery {
+  /** The vShards whose entries are wanted. */
+  readonly vshards: ReadonlySet<number>;
+  /** Only keys above this one are wanted. It may come from another replica, or from the group before a split. */
+  readonly after: Uint8Array | undefined;
+}
+
+/** What a machine's `queryAll` yields. */
+export interface AnsweredEntry {
+  /** At most 64 KiB. */
+  readonly key: Uint8Array;
+  /** At most 4 MiB. An entry without a value only advances the cursor, so that a long search can pause there. */
+  readonly value?: Uint8Array | undefined;
+  /** The vShard that the entry belongs to (default: `vshardOfKey(key)`). */
+  readonly vshard?: number | undefined;
+}
+
+/** An entry of the answer to a query over all groups. */
+export interface QueryEntry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
 /**
  * The state that a group replicates, with one instance per replica. Calls come from one thread and are never nested.
  *
@@ -60,7 +84,16 @@ export interface StateMachine {
    * It may return a promise. Up to 64 queries then run together, and the next commands wait for them.
    */
   query?(question: Uint8Array, context: RunningQuery): Uint8Array | PromiseLike<Uint8Array>;
-  /** Set it if `query` pins the state that it reads before its first `await`. Commands then do not wait for it. */
+  /**
+   * Yields this group's part of the answer to a member's `queryAll`, in the ascending order of the keys' bytes. The
+   * node ends the iteration when a page is full, and calls again with the last key as `after`. Each page takes its turn
+   * as a `query` does. Optional.
+   */
+  queryAll?(question: Uint8Array, range: QueryRange): Iterable<AnsweredEntry> | AsyncIterable<AnsweredEntry>;
+  /**
+   * Set it if `query` and `queryAll` pin the state that they read before their first `await` or `yield`. Commands then
+   * do not wait for them.
+   */
   readonly pinsQueries?: boolean;
   /**
    * Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk.

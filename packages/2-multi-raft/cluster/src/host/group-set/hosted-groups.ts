@@ -27,7 +27,7 @@ import { suspendAwareClock } from '../group/read-lease.js';
 import { KeptVotes } from '../log/recovery.js';
 import { checkStateMachine } from '../options/argument-checks.js';
 import type { HostState } from '../peers/host-liveness.js';
-import type { StateMachine } from '../state-machine.js';
+import type { RunningQuery, StateMachine } from '../state-machine.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
 import { GroupSet, type GroupSpec } from './group-set.js';
 import { ProposalPromises, ReadPromises } from './promise-sinks.js';
@@ -360,14 +360,16 @@ export class HostedGroups {
    * @param check Runs right before the query, and may refuse it
    */
   query(group: number, question: Uint8Array, check?: () => void): Uint8Array | Promise<Uint8Array> {
+    return this.inQueryTurn(group, (machine, context) => (check?.(), queryChecked(machine, question, context)));
+  }
+
+  /** Calls `ask` with the application's machine between two batches. Call `readIndex` first. */
+  inQueryTurn<T>(group: number, ask: (machine: StateMachine, context: RunningQuery) => T | Promise<T>): T | Promise<T> {
     const held = this.#held(group);
     const refusal = held.refusal();
     if (refusal !== undefined) throw refusal;
     const machine = innerOf(held.machine);
-    return held.turns.query(
-      (context) => (check?.(), queryChecked(machine, question, context)),
-      machine.pinsQueries === true,
-    );
+    return held.turns.query((context) => ask(machine, context), machine.pinsQueries === true);
   }
 
   /** Adds an observer. The returned function removes it. */

@@ -75,13 +75,7 @@ export function queryChecked(
   question: Uint8Array,
   context: RunningQuery,
 ): Uint8Array | Promise<Uint8Array> {
-  const refuse = (cause: unknown): never => {
-    // An engine has errors of its own for an aborted read. The caller should ask again.
-    context.signal.throwIfAborted();
-    if (isFlotillaError(cause)) throw cause;
-    const reason = isError(cause) ? cause.message : shown(cause);
-    throw invalidArgument('question', reason, { message: `the state machine refused the query: ${reason}`, cause });
-  };
+  const refuse = (cause: unknown): never => refuseQuery(cause, context);
   try {
     if (machine.query === undefined) throw new TypeError('it has no method query');
     const answer = machine.query(question, context);
@@ -92,6 +86,15 @@ export function queryChecked(
   } catch (cause) {
     return refuse(cause);
   }
+}
+
+/** Throws what a machine has thrown in a query, as a FlotillaError. */
+export function refuseQuery(cause: unknown, { signal }: RunningQuery): never {
+  // An engine has errors of its own for an aborted read. The caller should ask again.
+  signal.throwIfAborted();
+  if (isFlotillaError(cause)) throw cause;
+  const reason = isError(cause) ? cause.message : shown(cause);
+  throw invalidArgument('question', reason, { message: `the state machine refused the query: ${reason}`, cause });
 }
 
 function checkedAnswer(answer: unknown): Uint8Array {

@@ -95,6 +95,7 @@ export const RequestId = {
   TenantRollout: 124,
   QueryLeader: 125,
   NextPiece: 126,
+  QueryPage: 140,
 } as const;
 
 export interface RequestSender {

@@ -121,7 +121,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|may-stop|groups|vshards|locate|locks|machine(?! restore$)|tenant (?:list|show|copy-to)|cert(?! revoke$)|token create|backup|restore|convert|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
+  /^(?:serve|status|top|health|may-stop|groups|vshards|locate|locks|machine(?! restore$)|tenant (?:list|query|show|copy-to)|cert(?! revoke$)|token create|backup|restore|convert|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

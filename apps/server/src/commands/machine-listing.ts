@@ -1,7 +1,6 @@
-import { inspect } from 'node:util';
 import type { FlotillaClient, Listing } from '@flotilla/client';
 import { boundsOf, listInstances } from '@flotilla/client/internal/machine';
-import { badArgument, invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
@@ -9,7 +8,8 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { json, line, stdoutDrained } from '../output/print.js';
-import { MACHINE_HELP, WHOLE } from './machine-text.js';
+import { argumentsIn, refuseQuery } from './listed-queries.js';
+import { MACHINE_HELP, valueText } from './machine-text.js';
 
 interface ListOptions
   extends ConnectionOptions, Partial<Record<'prefix' | 'equals' | 'from' | 'to' | 'query' | 'args', string>> {
@@ -61,16 +61,8 @@ function listingOf(options: ListOptions): object {
     sortOrder: descend === true ? 'descend' : 'ascend',
     state,
     query,
-    args: args && argumentsIn(args),
+    args: argumentsIn(args),
   };
-}
-
-function argumentsIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw badArgument('--args', 'be a JSON array', text);
-  }
 }
 
 async function printAll(client: FlotillaClient, options: ListOptions): Promise<void> {
@@ -91,16 +83,18 @@ async function print(machine: string, items: Listing<unknown>, options: ListOpti
     const count = await items.count();
     return options.json === true ? json({ count }) : line(String(count));
   }
-  for await (const item of items) await printItem(machine, item, options);
+  try {
+    for await (const item of items) await printItem(machine, item, options);
+  } catch (error) {
+    refuseQuery('instance', error);
+  }
 }
 
 /** @param item A key, or a key with details */
 function printItem(machine: string, item: unknown, options: ListOptions): Promise<void> {
   const { key: listed, ...details } = (typeof item === 'object' ? item : { key: item }) as { readonly key: unknown };
   const key = typeof listed === 'string' ? listed : undefined;
-  const shown = Object.values(details).map((value) =>
-    inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }),
-  );
+  const shown = Object.values(details).map(valueText);
   const fields = key === undefined && shown.length === 0 ? [] : [key ?? '', ...shown];
   if (options.json === true) json(jsonFormOf({ machine, key: key ?? null, ...details }));
   else line([machine, ...fields.map((field) => printable(field))].join('\t'));

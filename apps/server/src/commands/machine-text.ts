@@ -38,6 +38,10 @@ function stateText({ failures, interruptions, failed, isCommand }: OutboxItem, s
 }
 
 export function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {
-  const shown = args?.map((value) => inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }));
-  return `${command}(${shown?.join(', ') ?? '…'})`;
+  return `${command}(${args?.map(valueText).join(', ') ?? '…'})`;
+}
+
+/** A whole value in one line. */
+export function valueText(value: unknown): string {
+  return inspect(value, { ...WHOLE, compact: true, breakLength: Infinity });
 }

@@ -41,6 +41,7 @@ import {
   type TenantOptions,
   withTenants,
 } from './tenant-options.js';
+import { tenantQueryCommand } from './tenant-query.js';
 import { tenantRestoreCommand } from './tenant-restore.js';
 
 const PAGE_TENANTS = 256;
@@ -60,9 +61,10 @@ interface ChangeOptions extends TenantOptions {
 export function tenantCommand(): Command {
   return commandGroup(
     'tenant',
-    'list, measure, copy, replace, restore, remove, vacuum and migrate the SQLite databases of tenants',
+    'list, query, measure, copy, replace, restore, remove, vacuum and migrate the SQLite databases of tenants',
     [
       listCommand(),
+      tenantQueryCommand(),
       topCommand(),
       showCommand(),
       copyToCommand(),

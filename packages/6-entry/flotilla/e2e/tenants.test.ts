@@ -167,6 +167,13 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     tenants.of().add('no key'),
   ]);
   expect(await output('tenant list')).toMatch(/^\t\d+\t1\t\S+\na\\\w+b\t\d+\t1\t\S+\nlarge\t\d{7}\t1\t\S+\n$/);
+  const [each, sum, thrown] = await Promise.all([
+    output('tenant query count'),
+    output('tenant query count --sum'),
+    flotilla('tenant query slow --args [{"valueOf":0,"toString":0}] --prefix la --sum'),
+  ]);
+  expect([each, sum]).toEqual([expect.stringMatching(/^\t1\na\\\w+b\t1\nlarge\t5000\n$/), '5002\n']);
+  expect(thrown).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('"large"') });
   expect(JSON.parse(await output('tenant show large --json'))).toMatchObject({
     key: 'large',
     migrations: 1,

@@ -3,6 +3,7 @@ import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
+import { httpApi } from '../src/http.js';
 import { createTokenKey, defineMachine, type FlotillaError, type Live, NO_KEY, signToken } from '../src/index.js';
 import { type Database, defineDatabase } from '../src/sqlite.js';
 import { LocalCluster } from '../src/testing.js';
@@ -61,6 +62,12 @@ function seenOf(results: AsyncIterable<unknown>): unknown[] {
   };
   loop().catch((error: FlotillaError) => seen.push(error.code ?? error.name));
   return seen;
+}
+
+async function resultsOf(items: AsyncIterable<{ result: unknown }>): Promise<unknown[]> {
+  const results = [];
+  for await (const { result } of items) results.push(result);
+  return results;
 }
 
 test('two databases, a machine, keys and locks share a cluster, and the same key names something else in each', () =>
@@ -224,6 +231,56 @@ test('a followed query that reads its caller runs for each caller, and a token n
   await expect(
     ada.machine<typeof user>('user').follow('k', { query: 'texts' })[Symbol.asyncIterator]().next(),
   ).rejects.toMatchObject({ code: 'PermissionDenied' });
+});
+
+test('a query over all tenants yields each once through a crash, and fails with the key of one that throws', () =>
+  withCluster(async (cluster) => {
+    const teams = cluster.client.machine<typeof code>('team');
+    const keys = Array.from({ length: 60 }, (_, at) => `t${at}`).toSorted();
+    await Promise.all(keys.map((key) => teams.of(key).add(key)));
+    const seen = [];
+    for await (const item of teams.list({ query: 'texts' })) {
+      const name = cluster.names[[1, 26].indexOf(seen.push(item))];
+      if (name === cluster.names[1]) await cluster.restart(cluster.names[0]!);
+      if (name !== undefined) await cluster.crash(name);
+    }
+    expect(seen).toEqual(keys.map((key) => ({ key, result: [key] })));
+    await Promise.all([1, 2, 3].map(() => teams.of('t8').add('x'.repeat(800_000))));
+    await expect(resultsOf(teams.list({ query: 'texts' }))).rejects.toMatchObject({
+      code: 'LimitExceeded',
+      instance: 't8',
+    });
+    await teams.remove('t8');
+    await teams.of('t7').add('throw');
+    await expect(resultsOf(teams.list({ query: 'texts' }))).rejects.toMatchObject({
+      name: 'RangeError',
+      instance: 't7',
+    });
+  }));
+
+test('a query over all tenants needs the grants for the listing and for the query, also over HTTP', async () => {
+  await using runtime = steppedRuntime();
+  await using cluster = await LocalCluster.start({ machines, runtime, nodes: 1, config: { numGroups: 1 } });
+  const { privateKey, publicKey } = await createTokenKey();
+  await cluster.client.admin.tokens.addKey(publicKey);
+  await Promise.all(['a', 'b'].map((key) => cluster.machine('team').of(key).add('ada')));
+  const toList = { prefix: '_machine/team/', allow: ['read'] } as const;
+  const toAsk = { machine: 'team', all: true, queries: ['own'] } as const;
+  const toAskOne = { machine: 'team', key: 'a', queries: ['own'] } as const;
+  const outcomes = [];
+  for (const grants of [[toList, toAsk], [toList], [toAsk], [toList, toAskOne]]) {
+    const token = await signToken(privateKey, { runtime, subject: 'ada', grants });
+    await using client = await cluster.connect({ token });
+    const results = client.machine<typeof code>('team').list({ query: 'own' });
+    const request = new Request('http://localhost/v1/instances?machine=team&query=own', {
+      headers: { authorization: `Bearer ${token}` },
+    });
+    outcomes.push([
+      await resultsOf(results).catch((error: FlotillaError) => error.code),
+      (await httpApi(cluster.client)(request)).status,
+    ]);
+  }
+  expect(outcomes).toEqual([[[1, 1], 200], ...Array.from({ length: 3 }, () => ['PermissionDenied', 403])]);
 });
 
 test('a change costs one run for all followers with equal arguments', () =>

@@ -1,6 +1,6 @@
 // The state or the result of a query that a listing brings with each key.
 import { badArgument, isError, isFlotillaError } from '@flotilla/errors/internal';
-import { callOf, isThrown, settle } from '@flotilla/machine-format/internal';
+import { callOf, settle } from '@flotilla/machine-format/internal';
 import { type Call, STATE_CALL } from '@flotilla/protocol/internal';
 import type { CallerParts } from './caller-parts.js';
 import { fetchPairs, type StateReader } from './instance-reader.js';
@@ -69,7 +69,7 @@ export function itemOf({ key }: Found, call: Call, outcome: Uint8Array): object 
     return call === STATE_CALL ? { key, state: settle(outcome) } : { key, result: settle(outcome) };
   } catch (error) {
     if (call === STATE_CALL && isFlotillaError(error, 'LimitExceeded')) return undefined;
-    if (isThrown(outcome) && isError(error) && !('instance' in error)) Object.assign(error, { instance: key });
+    if (isError(error) && !('instance' in error)) Object.assign(error, { instance: key });
     throw error;
   }
 }

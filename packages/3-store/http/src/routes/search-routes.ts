@@ -2,7 +2,7 @@
 import { type Keyspace, linkedAbort, type Listing, type Page, type Search } from '@flotilla/client/internal';
 import { boundsOf, ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
 import { isError, shown, shutdown } from '@flotilla/errors/internal';
-import { jsonFormOf } from '@flotilla/machine-format/internal';
+import { isThrownByCommand, jsonFormOf } from '@flotilla/machine-format/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { jsonLine, jsonReply } from '../exchange.js';
@@ -66,7 +66,7 @@ function listingOf(db: Keyspace, input: SearchInput, signal: AbortSignal | undef
 
 /** What a query has thrown names its instance. */
 function refuseThrown(error: unknown): never {
-  if (!isError(error) || !('instance' in error)) throw error;
+  if (!isThrownByCommand(error) || !isError(error) || !('instance' in error)) throw error;
   throw new Refusal(422, 'Thrown', `the query fails for the instance ${shown(error.instance)}: ${error.message}`);
 }
 

@@ -1,5 +1,10 @@
-import type { ClusterNode, SessionLayer } from '@flotilla/cluster/internal';
-import { type MemberServices, resultKnownTo, servicesOf } from '@flotilla/cluster/internal';
+import {
+  type ClusterNode,
+  type MemberServices,
+  resultKnownTo,
+  servicesOf,
+  type SessionLayer,
+} from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { groupNotFound } from '@flotilla/kv/internal/endpoint';
 import type { SessionCommand } from '@flotilla/wire';

@@ -109,8 +109,11 @@ export class SessionStateMachine<Inner extends StateMachine = StateMachine> exte
         this.#store(run, applied, results);
         continue;
       }
-      const next = at;
-      return applied.then((awaited) => (this.#store(run, awaited, results), this.#applyFrom(next, commands, results)));
+      const resumeAt = at;
+      return applied.then((awaited) => {
+        this.#store(run, awaited, results);
+        return this.#applyFrom(resumeAt, commands, results);
+      });
     }
     return results;
   }

@@ -21,6 +21,7 @@ const pinned = (text: string) => ({ read: () => afterRecords(undefined, [utf8Enc
 /** Answers with the number of its commands, or with as many bytes as a command says. */
 class Group {
   count = 0;
+  repairedAtMs: number | undefined;
   readonly machine: SessionStateMachine;
   #index = 0;
   #nowMs = 0;
@@ -34,6 +35,7 @@ class Group {
       apply: (commands) => (isAsynchronous ? Promise.resolve(commands.map(applyOne)) : commands.map(applyOne)),
       snapshot: () => pinned(`${this.count}`),
       fork: () => pinned('0'),
+      repaired: (wallClockMs) => void (this.repairedAtMs = wallClockMs),
       restore: async (chunks) => void (this.count = Number(utf8Decode(await joined(chunks)))),
     };
     this.machine = new SessionStateMachine(inner);
@@ -114,7 +116,8 @@ test('keys outlast a snapshot, a repair and the move to a new cluster, which end
     await restoredFrom(group.machine.snapshot().read()),
     await restoredFrom(withoutSessions(group.machine.snapshot().read())),
   ];
-  group.machine.repaired(0);
+  group.machine.repaired(7);
+  expect(group.repairedAtMs).toBe(7);
   for (const each of [group, ...copies]) expect([await each.apply(keyed('a')), each.count]).toEqual([['1'], 1]);
   expect(copies.map(({ machine }) => machine.splits.isEmpty)).toEqual([false, true]);
 });

@@ -11,12 +11,19 @@ import {
 import { connect } from 'flotilla';
 import { expect, test } from 'vitest';
 
-/** Three founders, and the two members that replace the first two. */
-const RUNTIMES: readonly RuntimeName[] = ['node', 'deno', 'node', 'deno', 'node'];
+/** Three founders, the two members that replace the first two, and two clusters that are restored from backups. */
+const RUNTIMES: readonly RuntimeName[] = ['node', 'deno', 'node', 'deno', 'node', 'deno', 'node'];
+const BACKUPS = { BACKUP_TO: 'backups', FLOTILLA_BACKUP_ENCRYPTION_KEY: 'k'.repeat(32) };
 const WRITES_PER_STEP = 20;
 const PATIENCE_MS = 120_000;
 
-test('each acknowledged key is counted once, and listed once, through kill -9 and new members, on Node and Deno', async () => {
+interface Point {
+  readonly time: string;
+  readonly sure: readonly string[];
+  readonly sentBefore: number;
+}
+
+test('each acknowledged key is counted and listed once through kill -9, new members and restores, on Node and Deno', async () => {
   await using folder = await temporaryFolder();
   await using running = new AsyncDisposableStack();
   const ports = await freePorts(2 * RUNTIMES.length);
@@ -26,12 +33,15 @@ test('each acknowledged key is counted once, and listed once, through kill -9 an
   /** The members that the writers use. */
   const serving = new Set<number>();
 
-  async function start(at: number): Promise<void> {
+  async function launch(at: number, more: Readonly<Record<string, string>>): Promise<void> {
     const { command, args } = commandLine(RUNTIMES[at]!, undefined, `${import.meta.dirname}/main.ts`);
-    const env = { PORT: `${ports[at]}`, FOLDER: `${at}`, LISTEN: addresses[at], SEEDS: addresses.slice(0, 3).join() };
+    const env = { PORT: `${ports[at]}`, FOLDER: `${at}`, LISTEN: addresses[at], ...more };
     const member = running.use(new Subprocess(command, args, { cwd: folder.path, env }));
     processes.set(at, member);
     await member.until(`member ${at} is ready`, () => answersOk(url(at, 'ready')), PATIENCE_MS);
+  }
+  async function start(at: number): Promise<void> {
+    await launch(at, { SEEDS: addresses.slice(0, 3).join(), ...BACKUPS });
     serving.add(at);
   }
   async function end(at: number, signal: NodeJS.Signals): Promise<number | null> {
@@ -64,6 +74,15 @@ test('each acknowledged key is counted once, and listed once, through kill -9 an
     await until('more writes are acknowledged', () => acknowledged.length >= goal, { timeoutMs: PATIENCE_MS });
   }
 
+  await using client = await connect(addresses[2]!);
+  /** The point must have the keys that were acknowledged before it, and none that were sent after it. */
+  async function takePoint(): Promise<Point> {
+    await moreWrites();
+    const sure = [...acknowledged];
+    return { time: (await client.admin.backupNow()).time, sure, sentBefore: sent };
+  }
+  const firstPoint = await takePoint();
+
   for (const at of [0, 1]) {
     // A stop takes a checkpoint, so the crash leaves some counters in LevelDB, and others only in the log.
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
@@ -73,8 +92,8 @@ test('each acknowledged key is counted once, and listed once, through kill -9 an
     }
   }
   await expectCounts();
+  const secondPoint = await takePoint();
 
-  await using client = await connect(addresses[2]!);
   const idOf = (at: number): Promise<number> =>
     until(`member ${at} is listed`, async () => {
       const members = await client.admin.members.list({ timeoutMs: PATIENCE_MS });
@@ -92,6 +111,27 @@ test('each acknowledged key is counted once, and listed once, through kill -9 an
   await Promise.all(writers);
   await expectCounts();
 
+  await Promise.all([end(3, 'SIGKILL'), end(4, 'SIGKILL')]);
+  await Promise.all([expectRestored(5, firstPoint), expectRestored(6, secondPoint)]);
+
+  async function expectRestored(at: number, { time, sure, sentBefore }: Point): Promise<void> {
+    const { command, args } = commandLine(RUNTIMES[at]!);
+    const flotilla = async (...words: string[]): Promise<unknown> => {
+      const all = [...args, ...words, BACKUPS.BACKUP_TO, '--at', time, '--json'];
+      const { code, stdout, stderr } = await running.use(
+        new Subprocess(command, all, { cwd: folder.path, env: BACKUPS }),
+      ).ended;
+      expect(code, stderr).toBe(0);
+      return JSON.parse(stdout);
+    };
+    const reports = await Promise.all([flotilla('backup', 'inspect'), flotilla('restore', '--data-folder', `${at}`)]);
+    for (const report of reports) expect(report).toMatchObject({ kind: 'machines', point: { time } });
+    await launch(at, {});
+    const names = Array.from({ length: sent }, (_, number) => `key-${number + 1}`);
+    const counts = await countsAt(at, names);
+    expect(sure.filter((name) => counts.get(name) !== 1)).toEqual([]);
+    expect(names.filter((name, number) => counts.get(name)! > (number < sentBefore ? 1 : 0))).toEqual([]);
+  }
   async function expectCounts(): Promise<void> {
     const [sure, unsure] = [[...acknowledged], [...doubtful]];
     for (const at of serving) {

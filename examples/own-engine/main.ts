@@ -7,6 +7,7 @@ import { LevelCounters } from './level-counters.ts';
 import { routes } from './routes.ts';
 
 const { PORT = '8701', FOLDER = 'data/1', LISTEN = 'ws://127.0.0.1:7701', SEEDS } = process.env;
+const { BACKUP_TO, FLOTILLA_BACKUP_ENCRYPTION_KEY: encryptionKey } = process.env;
 const signalled = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
 
 const member = await replicate({
@@ -14,6 +15,7 @@ const member = await replicate({
   folder: FOLDER,
   listen: LISTEN,
   ...(SEEDS !== undefined && { seeds: SEEDS.split(',') }),
+  ...(BACKUP_TO !== undefined && { backups: { to: BACKUP_TO, encryptionKey } }),
 });
 const server = createServer(routes(member)).listen(Number(PORT), '127.0.0.1');
 

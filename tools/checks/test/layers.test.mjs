@@ -191,6 +191,7 @@ const CONTROL_PLANE_ORDER = [
   'cluster-node',
   'member-access',
   'member-services',
+  'reserved-replica',
   'regain-leadership',
 ];
 

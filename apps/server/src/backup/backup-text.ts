@@ -1,5 +1,7 @@
 // What `backup`, `backup inspect` and `restore` say about the content of a backup.
+import { sum } from '@flotilla/bytes/internal';
 import { printableJson } from '@flotilla/node/internal';
+import type { MachineSource } from '@flotilla/node/internal/server';
 import type { BackupSummary, BackupTenants, Exactness } from '@flotilla/protocol/internal';
 import { byteSize } from '../output/numbers.js';
 import { exactnessText } from './backup-exactness.js';
@@ -13,6 +15,11 @@ export function contentText(
 ): string {
   const files = tenants === undefined ? '' : `${tenants.count} ${tenants.count === 1 ? 'tenant' : 'tenants'} and `;
   return `${files}${keys} keys${groups === undefined ? '' : ` of ${groups} groups`}, ${byteSize(bytes + (tenants?.bytes ?? 0))}`;
+}
+
+/** Such as `the state machines of 8 groups, 3 KiB`. */
+export function statesText({ states }: MachineSource['machines']): string {
+  return `the state machines of ${states.length} groups, ${byteSize(sum(states, ({ bytes }) => bytes))}`;
 }
 
 export function warningsOf(exactness: Exactness, tenants: BackupTenants | undefined): string[] {

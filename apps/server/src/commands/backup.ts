@@ -3,7 +3,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { writeBackup, type WriteBackupOptions, type WrittenBackup } from '@flotilla/client/internal/backup';
 import { type BackupContent, inspectBackup } from '@flotilla/kv/internal/backup';
 import { printable, printableJson, VERSION } from '@flotilla/node/internal';
-import { BackupInput, type WaitingCounts, WaitingWork } from '@flotilla/node/internal/server';
+import { BackupInput, hasMachines, type WaitingCounts, WaitingWork } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { writeTenants } from '@flotilla/tenants/internal';
 import { Command, Option } from 'commander';
@@ -11,6 +11,7 @@ import { accessJson, accessText } from '../backup/backup-access.js';
 import { exactnessText } from '../backup/backup-exactness.js';
 import { openBackupOutput } from '../backup/backup-output.js';
 import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
+import { inspectMachines } from '../backup/inspect-machines.js';
 import { PLACE_HELP, withPointOptions } from '../backup/restore-flags.js';
 import { contentText, warningsOf } from '../backup/backup-text.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
@@ -117,6 +118,7 @@ function inspectCommand(): Command {
       // `backup` also has --json, and takes it wherever it stands.
       const options = command.optsWithGlobals<PointOptions>();
       const source = await openSource(path, options);
+      if (hasMachines(source)) return await inspectMachines(source, options);
       await using input = await BackupInput.open(source);
       const work = new WaitingWork();
       const content = await withPointProgress(source, options, (onProgress) => {

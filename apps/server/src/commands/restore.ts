@@ -1,13 +1,22 @@
 import { resolve } from 'node:path';
 import { sum } from '@flotilla/bytes/internal';
 import { isEmptyAccess } from '@flotilla/cluster/internal';
-import { type ChosenPoint, localQuota, restoreBackup, type Restored } from '@flotilla/node/internal/server';
+import {
+  type ChosenPoint,
+  hasMachines,
+  localQuota,
+  type MachineSource,
+  restoreBackup,
+  type Restored,
+  type RestoredMachines,
+  restoreMachines,
+} from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText } from '../backup/backup-access.js';
 import { openSource, pointJson, pointLines, type PointOptions, withPointProgress } from '../backup/backup-point.js';
 import { PLACE_HELP, withPointOptions } from '../backup/restore-flags.js';
-import { contentText, warningsOf } from '../backup/backup-text.js';
+import { contentText, statesText, warningsOf } from '../backup/backup-text.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { WITHOUT_ACCESS } from '../migrations/former-data.js';
@@ -28,6 +37,8 @@ interface RestoreOptions extends PointOptions {
   readonly keepTokens?: boolean;
   readonly startLostTenantsEmpty?: boolean;
 }
+
+type Server = Restored['servers'][number];
 
 /** `flotilla restore FILE`: the data folders of a new cluster, with the data of a backup. */
 export function restoreCommand(): Command {
@@ -58,8 +69,15 @@ export function restoreCommand(): Command {
       const dataFolder = resolve(options.dataFolder);
       const source = await openSource(file, options);
       const servers = options.servers?.split(',');
+      const given = { ...options, dataFolder, servers, runtime: systemRuntime, interruption };
+      if (hasMachines(source)) {
+        const restored = await withPointProgress(source, options, (onProgress) =>
+          restoreMachines({ ...given, source, onProgress }),
+        );
+        return reportMachines(restored, source, dataFolder, options);
+      }
       const restored = await withPointProgress(source, options, (onProgress) =>
-        restoreBackup({ ...options, source, dataFolder, servers, runtime: systemRuntime, onProgress, interruption }),
+        restoreBackup({ ...given, source, onProgress }),
       );
       report(restored, source, dataFolder, options);
     });
@@ -77,16 +95,11 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
   const { clusterId, content, waiting, servers, isClockBehind } = restored;
   const { groups, keysWithLeases, expiredKeys } = content;
   const { state: access, timeMs: accessAtMs } = restored.access;
-  const accessTime = new Date(accessAtMs).toISOString();
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
   const { exactness, tenants } = content.summary;
   for (const warning of warningsOf(exactness, tenants)) warn(warning);
-  if (access === undefined) warn(WITHOUT_ACCESS);
-  if (!restored.access.isNewest)
-    warn(
-      `the points after ${accessTime} cannot be read, perhaps for their key. Repeat what was revoked or removed since`,
-    );
+  warnAboutAccess(restored.access);
   if (isClockBehind) warn(CLOCK_BEHIND);
   const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
   // Not refused: the server may have another heap than this process, and enlarges it to load its data.
@@ -121,9 +134,7 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
   line(effectsText(restored, options));
   if (waiting.waitingMessages > 0)
     line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
-  if (access !== undefined && !isEmptyAccess(access))
-    line(`Restored ${accessText(access)}. Repeat what was revoked or removed after ${accessTime}.`);
-  if (access !== undefined && access.keys.size > 0 && options.keepTokens !== true) line(TOKENS_END);
+  printAccess(restored.access, options);
   if (keysWithLeases > 0) {
     line(
       `Left out: ${keysWithLeases} ${keysWithLeases === 1 ? 'key with a lease' : 'keys with leases'}. Owners of locks and registrations create them again.`,
@@ -134,6 +145,60 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
   if (tenants === undefined)
     line('If the cluster ran state machines, its servers are your program: flotilla serve cannot run them.');
   else line('Its members are your program, with the same databases.');
+  printServers(restored, options, ['MEMORY', ({ memoryBytes }) => memoryBytes]);
+}
+
+function reportMachines(
+  restored: RestoredMachines,
+  source: MachineSource,
+  dataFolder: string,
+  options: RestoreOptions,
+): void {
+  const { clusterId, access, servers } = restored;
+  const { states } = source.machines;
+  const bytes = sum(states, (state) => state.bytes);
+  warnAboutAccess(access);
+  if (options.json === true) {
+    const ofAccess = { access: accessJson(access.state), accessAtMs: access.timeMs };
+    return json({
+      clusterId,
+      dataFolder,
+      kind: 'machines',
+      bytes,
+      exactness: 'exact',
+      servers,
+      ...ofAccess,
+      ...pointJson(source),
+    });
+  }
+  for (const text of pointLines(source)) line(text);
+  line(`${dataFolder}: ${statesText(source.machines)}`);
+  printAccess(access, options);
+  line('Its members are your program, with the same state machine.');
+  const bytesOn = ({ groups }: Server): number =>
+    sum(states, (state) => (groups.includes(state.group) ? state.bytes : 0));
+  printServers(restored, options, ['SIZE', bytesOn]);
+}
+
+function warnAboutAccess({ state, timeMs, isNewest }: Restored['access']): void {
+  if (state === undefined) warn(WITHOUT_ACCESS);
+  if (isNewest) return;
+  const time = new Date(timeMs).toISOString();
+  warn(`the points after ${time} cannot be read, perhaps for their key. Repeat what was revoked or removed since`);
+}
+
+function printAccess({ state, timeMs }: Restored['access'], { keepTokens }: RestoreOptions): void {
+  if (state === undefined) return;
+  if (!isEmptyAccess(state))
+    line(`Restored ${accessText(state)}. Repeat what was revoked or removed after ${new Date(timeMs).toISOString()}.`);
+  if (state.keys.size > 0 && keepTokens !== true) line(TOKENS_END);
+}
+
+function printServers(
+  { clusterId, servers }: RestoredMachines,
+  options: RestoreOptions,
+  [sizeTitle, sizeOf]: [string, (server: Server) => number],
+): void {
   if (options.servers === undefined) {
     line(
       `Start the first server of cluster ${clusterId} with it, then others with empty folders, existingCluster (--existing-cluster), and this one as seed.`,
@@ -141,8 +206,8 @@ function report(restored: Restored, source: string | ChosenPoint, dataFolder: st
     return;
   }
   const rows = servers.map((server) => {
-    return [server.nodeId, server.address ?? '', server.groups.length, byteSize(server.memoryBytes), server.dataFolder];
+    return [server.nodeId, server.address ?? '', server.groups.length, byteSize(sizeOf(server)), server.dataFolder];
   });
-  printTable(['NODE', 'ADDRESS', 'GROUPS', 'MEMORY', 'FOLDER'], rows);
+  printTable(['NODE', 'ADDRESS', 'GROUPS', sizeTitle, 'FOLDER'], rows);
   line(`Move each folder to its server, and start them all at these addresses. They are cluster ${clusterId}.`);
 }

@@ -93,6 +93,7 @@ export type { HeldFork } from './host/split/group-splits.js';
 export { decodeNextGeneration } from './host/session/session-generations.js';
 export { throughVoters } from './control-plane/control/through-leader.js';
 export { type MemberServices, type ProposalPause, servicesOf } from './control-plane/member-services.js';
+export { type ReplicaPosition, ReservedReplica } from './control-plane/reserved-replica.js';
 export { regainLeadership } from './control-plane/regain-leadership.js';
 export { ChunkReader } from './host/async/chunk-reader.js';
 export { encodeJointEnvelope } from './host/session/joint-envelope.js';

@@ -5,10 +5,11 @@ import { LocalCluster } from '@flotilla/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { steppedRuntime } from '../../../1-basics/runtime/test/stepped-runtime.js';
 import { archivedObject, type BackupSettings, listPoints, type ObjectStore, OUTPUT_LIMITS } from '../src/internal.js';
-import { HeldRecord, lockForWriting, readState } from '../src/schedule/backup-record.js';
+import { HeldRecord, readState } from '../src/schedule/backup-record.js';
 import { BackupRuns } from '../src/schedule/backup-runs.js';
 import { keyIdOf } from '../src/schedule/backup-settings.js';
 import { olderCopies } from '../src/schedule/older-copies.js';
+import { keysInStore } from '../src/schedule/record-keys.js';
 import { memoryPlace, signal } from './memory-place.js';
 
 const DAY_MS = 86_400_000;
@@ -27,7 +28,7 @@ async function scene() {
   onTestFinished(() => cluster.stop().finally(() => stepped[Symbol.asyncDispose]()));
   const { client } = cluster;
   await client.put('a', 'first');
-  const lock = await lockForWriting(client, signal);
+  const lock = await keysInStore(client).lock(signal);
   const { place, objects, addIndex, seriesAt } = memoryPlace();
   const [events, clock] = [[] as string[], { shiftMs: 0, skipsNextWait: false }];
   const runtime: Runtime = {
@@ -53,8 +54,8 @@ async function scene() {
       });
       return [own!, ...fakes];
     });
-    const state = await readState(client, signal);
-    const record = new HeldRecord(state, { client, lock, runtime, signal });
+    const state = await readState(keysInStore(client), signal);
+    const record = new HeldRecord(state, { lock, runtime, signal });
     const runs = new BackupRuns({
       settings: {
         place: { ...place, encryptionKey: key, store: { ...place.store, ...store } },

@@ -37,4 +37,5 @@ export { BackupInput } from './restore/backup-input.js';
 export { choosePoint, type ChosenPoint, fileAt, lastCompleteText } from './restore/chosen-point.js';
 export { localQuota, restoreBackup, type RestoreBackupOptions, type Restored } from './restore/restore-backup.js';
 export { type WaitingCounts, WaitingWork } from './restore/waiting-work.js';
+export { hasMachines, type MachineSource, restoreMachines, type RestoredMachines } from './restore/restore-machines.js';
 export { hasAutomaticBackups, takeUndoPoint } from './restore/undo-points.js';

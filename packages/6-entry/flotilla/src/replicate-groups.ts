@@ -13,7 +13,7 @@ import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/in
 /** Options for `replicate` with a state machine over bytes in each group of a cluster. */
 export interface BytesMemberOptions extends Omit<
   ServeOptions,
-  'quotaBytes' | 'visitorQuotaBytes' | 'historyBytes' | 'historyVersions' | 'backups'
+  'quotaBytes' | 'visitorQuotaBytes' | 'historyBytes' | 'historyVersions'
 > {
   /** Makes a new, empty state machine each time it is called. A group is split only if the machine has `fork`. */
   readonly machine: () => StateMachine;
@@ -35,7 +35,7 @@ export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 
 export async function replicateGroups(options: BytesMemberOptions): Promise<BytesMember> {
   const { machine, ...serveOptions } = options;
   if ('members' in options) throw invalidConfig('members', 'needs a state machine itself as machine, not a function');
-  const ofStore = ['quotaBytes', 'visitorQuotaBytes', 'historyBytes', 'historyVersions', 'backups'].find(
+  const ofStore = ['quotaBytes', 'visitorQuotaBytes', 'historyBytes', 'historyVersions'].find(
     (name) => name in options,
   );
   if (ofStore !== undefined) throw invalidConfig(ofStore, 'does not apply to a state machine over bytes');

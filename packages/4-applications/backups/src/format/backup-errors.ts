@@ -30,3 +30,11 @@ export function isUnreadable(error: unknown): boolean {
   if (isFlotillaError(error, 'StorageFailed')) return error.details.operation === ARCHIVED_READ;
   return isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'IncompatibleVersion');
 }
+
+export function pointWithoutKeys(store: string): FlotillaError {
+  const reason = 'is of a cluster of state machines over bytes, and has no keys, instances or tenants';
+  return new FlotillaError('InvalidArgument', {
+    message: `the backup in ${store} ${reason}. Restore it as a whole, with "flotilla restore"`,
+    details: { argument: 'from', reason },
+  });
+}

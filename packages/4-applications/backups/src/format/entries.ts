@@ -1,4 +1,5 @@
 // An index is a map with six kinds of entries. The first letter of a key says which kind it has.
+// machine-entries.ts has three more.
 import { blob, type Codec, list, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { PAGE_BYTES, type TenantRecord } from '@flotilla/tenants/internal';
 
@@ -11,7 +12,7 @@ export interface Chunk {
   readonly length: number;
 }
 
-const CHUNK = struct<Chunk>({ hash: blob(), pack: varint, offset: varint, length: varint });
+export const CHUNK: Codec<Chunk> = struct<Chunk>({ hash: blob(), pack: varint, offset: varint, length: varint });
 
 export interface PackEntry {
   readonly name: string;

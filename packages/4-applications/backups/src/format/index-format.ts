@@ -21,7 +21,9 @@ import { type BackupHead, HEAD } from '@flotilla/protocol/internal';
 export const INDEX_MAGIC = 'FLOTINDX';
 /** The version of an index without patches. */
 export const FIRST_INDEX_VERSION = 1;
-export const INDEX_VERSION = 2;
+export const PATCHES_INDEX_VERSION = 2;
+/** The version of an index of state machines over bytes, and the highest that this build reads. */
+export const INDEX_VERSION = 3;
 /** Enough for about 1 TiB of large tenants, or for 250 GiB of small ones. */
 export const INDEX_BYTES_MAX: number = 512 * 1_048_576;
 

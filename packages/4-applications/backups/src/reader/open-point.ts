@@ -1,8 +1,9 @@
-import { damagedObject } from '../format/backup-errors.js';
+import { damagedObject, pointWithoutKeys } from '../format/backup-errors.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { IndexEntries } from '../store/index-entries.js';
 import { choosePoints, type PointOptions, pointsSince } from './choose-point.js';
 import { type FoundPoint, findPoints, type ListedPoint } from './list-points.js';
+import { type MachinePoint, machinePointOf } from './machine-point.js';
 import { newestStoredAccess, type StoredAccess } from './newest-access.js';
 import { type BytesOptions, pointBytes } from './point-bytes.js';
 
@@ -11,7 +12,13 @@ export interface RestorePoint extends ListedPoint {
   readonly lastCompleteMs: number | undefined;
   /** The newest token keys and revocations that the store has of its cluster, which may be those of a later point. */
   newestAccess(): Promise<StoredAccess | undefined>;
-  /** The bytes of a backup file. Each chunk is checked first. @throws {FlotillaError} StorageCorrupt */
+  /** Only for a cluster of state machines over bytes. */
+  readonly machines: MachinePoint | undefined;
+  /**
+   * The bytes of a backup file. Each chunk is checked first.
+   *
+   * @throws {FlotillaError} StorageCorrupt; InvalidArgument if the point has `machines`
+   */
   bytes(options?: BytesOptions): AsyncGenerator<Uint8Array, void, undefined>;
 }
 
@@ -29,10 +36,16 @@ export async function openPoint(place: BackupPlace, options: PointOptions): Prom
   const { entries, newest } = await IndexEntries.read(index.series, index.name, signal);
   if (newest.point === undefined) throw damagedObject(place.store.name, listed.path, 'it is no point');
   const facts = { ...newest.point, head: { ...newest.point.head, time: listed.timeMs } };
+  const source = { series: index.series, entries, signal };
+  const machines = machinePointOf(source, facts);
   return {
     ...listed,
+    machines,
     lastCompleteMs: points.findLast(({ isComplete }) => isComplete)?.timeMs,
     newestAccess: () => newestStoredAccess(pointsSince(chosen, clusters), signal),
-    bytes: (wanted = {}) => pointBytes({ series: index.series, entries, facts, signal }, wanted),
+    bytes(wanted = {}) {
+      if (machines !== undefined) throw pointWithoutKeys(place.store.name);
+      return pointBytes({ ...source, facts }, wanted);
+    },
   };
 }

@@ -4,10 +4,11 @@ import type { PointAnswer } from '@flotilla/protocol/internal';
 import { backoffMs, type Runtime, type Timer } from '@flotilla/runtime/internal';
 import type { OwnPages } from '@flotilla/tenants/internal';
 import { listPoints } from '../reader/list-points.js';
-import { type BackupRecord, type BackupState, HeldRecord, lockForWriting, readState } from './backup-record.js';
-import { BackupRuns } from './backup-runs.js';
+import { type BackupRecord, type BackupState, HeldRecord, readState } from './backup-record.js';
+import { BackupRuns, type BackupSource } from './backup-runs.js';
 import { type BackupSettings, type BackupsReport, keyIdOf, type LogBackups } from './backup-settings.js';
 import { PointRequests } from './point-requests.js';
+import { keysInStore, type RecordKeys } from './record-keys.js';
 import { UPKEEP_RETRY_MS } from './series-checks.js';
 import { WatchedStore } from './watched-store.js';
 
@@ -31,6 +32,8 @@ export interface BackupHost {
   /** Resolves when the member belongs to a cluster. */
   readonly member: (signal: AbortSignal) => Promise<Member>;
   readonly ownPages: OwnPages;
+  /** Only for a cluster of state machines over bytes. */
+  readonly source?: BackupSource | undefined;
   /**
    * Calls `changed` whenever the cluster's token keys or revoked certificates differ from the stored ones, until the
    * result is called. If the stored ones are unknown, the present ones take their place.
@@ -110,6 +113,10 @@ export class AutomaticBackups {
     return this.#held === undefined ? this.#watched : { record: this.#held.current, notes: this.#held.notes };
   }
 
+  #keysOf(client: FlotillaClient): RecordKeys {
+    return this.#host.source?.keys ?? keysInStore(client);
+  }
+
   async #keepWriting(signal: AbortSignal): Promise<void> {
     const { log } = this.#host;
     while (!signal.aborted) {
@@ -182,11 +189,12 @@ export class AutomaticBackups {
   async #writeUnderLock({ client, nodeId }: Member, stop: AbortSignal): Promise<void> {
     const [settings, { runtime }] = [this.#settings, this.#host];
     const { everyMs } = settings;
-    const lock = await lockForWriting(client, stop);
+    const keys = this.#keysOf(client);
+    const lock = await keys.lock(stop);
     const end = linkedAbort(stop, lock.signal);
     const { signal } = end;
     try {
-      const record = (this.#held = new HeldRecord(await readState(client, signal), { client, lock, runtime, signal }));
+      const record = (this.#held = new HeldRecord(await readState(keys, signal), { lock, runtime, signal }));
       const parts = { ...this.#host, client, signal, timeoutMs: STEP_TIMEOUT_MS, settings, record, nodeId };
       const runs = new BackupRuns({ ...parts, onPoint: () => this.#answerRequests(record.current, signal) });
       const { lastPoint } = record.current;
@@ -218,7 +226,7 @@ export class AutomaticBackups {
     let lastRead: string | undefined;
     for (; !signal.aborted; await pause(this.#host.runtime, Math.min(WATCH_MS, everyMs), signal)) {
       try {
-        this.#watched = await readState((await this.#host.member(signal)).client, signal);
+        this.#watched = await readState(this.#keysOf((await this.#host.member(signal)).client), signal);
       } catch {
         continue;
       }

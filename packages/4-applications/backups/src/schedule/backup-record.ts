@@ -11,26 +11,12 @@ import {
   varint,
   versioned,
 } from '@flotilla/bytes/internal';
-import { type FlotillaClient, inScope, type Keyspace, type Lock } from '@flotilla/client/internal';
 import { malformed } from '@flotilla/errors/internal';
-import { upkeepKeyspace } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type IndexName, randomToken } from '../format/object-names.js';
 import type { IndexNumbers } from '../writer/run-output.js';
 import { type BackupNotes, NOTES, notesOf, ORIGIN, withFormers } from './backup-notes.js';
-
-/** They are in the upkeep keyspace of this group. */
-export const GROUP_OF_KEYS = 1;
-export const KEYS = {
-  record: 'backups/record',
-  notes: 'backups/notes',
-  origin: 'backups/origin',
-  /** The path of the last point at the time when backups were turned off on purpose. */
-  off: 'backups/off',
-} as const;
-export const LOCK_NAME = 'backups';
-/** Another member takes over so long after the writer was killed (ms). */
-const LOCK_TTL_MS = 15_000;
+import { KEYS, type LockedKeys, type RecordKeys } from './record-keys.js';
 
 export interface RecordedPoint {
   /** That of its index in the store. */
@@ -75,18 +61,8 @@ export const RECORD: Codec<BackupRecord> = versioned(
   }),
 );
 
-/** Users see neither the record nor the lock there. */
-export function ownKeyspace(client: FlotillaClient, guard?: Lock): Keyspace {
-  return inScope(client, { keyspace: upkeepKeyspace(GROUP_OF_KEYS), guard });
-}
-
-/** Waits until this member is the one that writes backups. */
-export function lockForWriting(client: FlotillaClient, signal: AbortSignal): Promise<Lock> {
-  return ownKeyspace(client).lock(LOCK_NAME, { signal, ttlMs: LOCK_TTL_MS });
-}
-
-export async function readRecord(client: FlotillaClient, signal: AbortSignal): Promise<BackupRecord> {
-  return recordOf(client.clusterId, await readKey(client, KEYS.record, RECORD, signal));
+export async function readRecord(keys: RecordKeys, signal: AbortSignal): Promise<BackupRecord> {
+  return recordOf(keys.clusterId, await readKey(keys, KEYS.record, RECORD, signal));
 }
 
 export interface BackupState {
@@ -94,24 +70,19 @@ export interface BackupState {
   readonly notes: BackupNotes;
 }
 
-export async function readState(client: FlotillaClient, signal: AbortSignal): Promise<BackupState> {
+export async function readState(keys: RecordKeys, signal: AbortSignal): Promise<BackupState> {
   // A writer stores the notes before it deletes the origin or changes the record, so they are read last.
   const [record, origin] = await Promise.all([
-    readKey(client, KEYS.record, RECORD, signal),
-    readKey(client, KEYS.origin, ORIGIN, signal),
+    readKey(keys, KEYS.record, RECORD, signal),
+    readKey(keys, KEYS.origin, ORIGIN, signal),
   ]);
-  const notes = await readKey(client, KEYS.notes, NOTES, signal);
-  return { record: recordOf(client.clusterId, record), notes: notesOf(client.clusterId, { record, notes, origin }) };
+  const notes = await readKey(keys, KEYS.notes, NOTES, signal);
+  return { record: recordOf(keys.clusterId, record), notes: notesOf(keys.clusterId, { record, notes, origin }) };
 }
 
-async function readKey<T>(
-  client: FlotillaClient,
-  key: string,
-  codec: Codec<T>,
-  signal: AbortSignal,
-): Promise<T | undefined> {
-  const pair = await ownKeyspace(client).get(key, { signal });
-  return pair && decode(codec, pair.value, malformed(`the key ${key}`));
+async function readKey<T>(keys: RecordKeys, key: string, codec: Codec<T>, signal: AbortSignal): Promise<T | undefined> {
+  const value = await keys.get(key, signal);
+  return value && decode(codec, value, malformed(`the key ${key}`));
 }
 
 function recordOf(clusterId: string, stored: BackupRecord | undefined): BackupRecord {
@@ -137,17 +108,14 @@ export class HeldRecord implements IndexNumbers {
   #current: BackupRecord;
   #notes: BackupNotes;
   #areNotesStored = false;
-  readonly #keyspace: Keyspace;
+  readonly #keys: LockedKeys;
   readonly #runtime: Runtime;
   readonly #signal: AbortSignal;
 
-  constructor(
-    { record, notes }: BackupState,
-    parts: { client: FlotillaClient; lock: Lock; runtime: Runtime; signal: AbortSignal },
-  ) {
+  constructor({ record, notes }: BackupState, parts: { lock: LockedKeys; runtime: Runtime; signal: AbortSignal }) {
     this.#current = record;
     this.#notes = notes;
-    this.#keyspace = ownKeyspace(parts.client, parts.lock);
+    this.#keys = parts.lock;
     this.#runtime = parts.runtime;
     this.#signal = parts.signal;
   }
@@ -162,11 +130,11 @@ export class HeldRecord implements IndexNumbers {
 
   /** The first call also stores the notes that were made from the keys of a predecessor. */
   async note(changes: Partial<BackupNotes>): Promise<void> {
-    const [notes, options] = [{ ...this.#notes, ...changes }, { signal: this.#signal }];
+    const notes = { ...this.#notes, ...changes };
     const bytes = encode(NOTES, notes);
     if (this.#areNotesStored && equals(bytes, encode(NOTES, this.#notes))) return;
-    await this.#keyspace.put(KEYS.notes, bytes, options);
-    if (!this.#areNotesStored) await this.#keyspace.delete(KEYS.origin, options);
+    await this.#keys.put(KEYS.notes, bytes, this.#signal);
+    if (!this.#areNotesStored) await this.#keys.delete(KEYS.origin, this.#signal);
     [this.#notes, this.#areNotesStored] = [notes, true];
   }
 
@@ -195,7 +163,7 @@ export class HeldRecord implements IndexNumbers {
     const record = { ...this.#current, ...changes };
     // The record of a predecessor may be all that names it.
     await this.note({});
-    await this.#keyspace.put(KEYS.record, encode(RECORD, record), { signal: this.#signal });
+    await this.#keys.put(KEYS.record, encode(RECORD, record), this.#signal);
     this.#current = record;
   }
 }

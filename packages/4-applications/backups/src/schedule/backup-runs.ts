@@ -12,6 +12,7 @@ import { checkListed } from './check-listed.js';
 import { type ClockReading, clockOffsetMs } from './clock-offset.js';
 import { markPredecessors } from './predecessors.js';
 import { deleteSeries, type ListedSeries, planPruning, type Pruning } from './prune.js';
+import type { RecordKeys } from './record-keys.js';
 import { SeriesChecks, UPKEEP_RETRY_MS } from './series-checks.js';
 
 /** A series also ends with so many indexes, which bounds its listing. */
@@ -20,7 +21,14 @@ const INDEXES_MAX = 10_000;
 const CHECK_MS_MIN = 60_000;
 const NAMED_TENANTS_MAX = 3;
 
+/** What differs for a cluster without a store. */
+export interface BackupSource {
+  readonly keys: RecordKeys;
+  readonly writePoint: typeof writePoint;
+}
+
 export interface RunParts extends Omit<PointContext, 'timeMs'> {
+  readonly source?: BackupSource | undefined;
   readonly settings: BackupSettings;
   readonly record: HeldRecord;
   readonly nodeId: number;
@@ -207,7 +215,8 @@ export class BackupRuns {
     await record.note({});
     if (!this.#listed.has(record.current.folder)) await markPredecessors(settings.place, this.#state, signal);
     const output = new RunOutput(open, { numbers: record, limits: settings.limits, runtime, signal });
-    const point = await writePoint({ ...this.#parts, timeMs: () => this.#timeMs() }, output).catch(
+    const write = this.#parts.source?.writePoint ?? writePoint;
+    const point = await write({ ...this.#parts, timeMs: () => this.#timeMs() }, output).catch(
       async (error: unknown) => {
         if (!isSilence(error)) await output.packs.discard();
         throw error;

@@ -4,7 +4,8 @@ import type { FlotillaClient } from '@flotilla/client';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import { NOTES } from './backup-notes.js';
-import { KEYS, LOCK_NAME, ownKeyspace, readRecord, RECORD } from './backup-record.js';
+import { readRecord, RECORD } from './backup-record.js';
+import { KEYS, keysInStore, LOCK_NAME, type RecordKeys } from './record-keys.js';
 
 /** What a member without the option says about backups that the cluster had, and that nobody has turned off. */
 export interface DroppedBackups {
@@ -37,7 +38,11 @@ export function droppedBackups(
 }
 
 /** Holds until the next point. @throws {FlotillaError} InvalidConfig while a member has the option */
-export async function turnBackupsOff(client: FlotillaClient, signal: AbortSignal): Promise<void> {
+export async function turnBackupsOff(
+  client: FlotillaClient,
+  signal: AbortSignal,
+  keys: RecordKeys = keysInStore(client),
+): Promise<void> {
   const answers = await client.admin.statuses({ signal });
   const nodes = answers.flatMap((each) =>
     each.reachable && each.report['backups'] !== undefined ? each.report.id : [],
@@ -46,6 +51,6 @@ export async function turnBackupsOff(client: FlotillaClient, signal: AbortSignal
     const advice = 'Restart them without the setting backupTo, or the option backups, and try again';
     throw invalidConfig('backups', `these nodes still take backups: ${nodes.join(', ')}. ${advice}`);
   }
-  const { lastPoint } = await readRecord(client, signal);
-  if (lastPoint !== undefined) await ownKeyspace(client).put(KEYS.off, lastPoint.path, { signal });
+  const { lastPoint } = await readRecord(keys, signal);
+  if (lastPoint !== undefined) await keys.put(KEYS.off, utf8Encode(lastPoint.path), signal);
 }

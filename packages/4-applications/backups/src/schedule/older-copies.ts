@@ -4,6 +4,7 @@ import { CLUSTER_FOLDER } from '../format/object-names.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { type BackupState, readState } from './backup-record.js';
 import type { BackupsReport } from './backup-settings.js';
+import { keysInStore } from './record-keys.js';
 
 export interface CopiesContext {
   readonly client: FlotillaClient;
@@ -18,7 +19,10 @@ export interface CopiesContext {
 /** Says when data that is deleted now leaves the automatic backups, and which of them keep it longer. */
 export async function olderCopies(context: CopiesContext): Promise<Omit<ErasureReport, 'missed'>> {
   const { client, place, nowMs, signal, storeSignal } = context;
-  const [state, answers] = await Promise.all([readState(client, signal), client.admin.statuses({ signal })]);
+  const [state, answers] = await Promise.all([
+    readState(keysInStore(client), signal),
+    client.admin.statuses({ signal }),
+  ]);
   const reports = answers.flatMap((each) => (each.reachable && (each.report['backups'] as BackupsReport)) || []);
   const { record, notes } = state;
   const own = { to: place?.store.name ?? reports[0]?.to ?? notes.to ?? null, cluster: record.folder };

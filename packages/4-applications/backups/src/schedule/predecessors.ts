@@ -5,7 +5,8 @@ import { RESTORED_FROM } from '../format/object-names.js';
 import type { BackupPlace } from '../store/backup-place.js';
 import { listSeries } from '../store/series.js';
 import { type BackupOrigin, ORIGIN } from './backup-notes.js';
-import { type BackupState, GROUP_OF_KEYS, KEYS } from './backup-record.js';
+import type { BackupState } from './backup-record.js';
+import { GROUP_OF_KEYS, KEYS } from './record-keys.js';
 
 /** The pair that a restore adds to the group `GROUP_OF_KEYS`. */
 export function originPair(origin: BackupOrigin): StoredPair {

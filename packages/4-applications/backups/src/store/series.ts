@@ -10,7 +10,9 @@ import {
   INDEX_MAGIC,
   INDEX_VERSION,
   type IndexContent,
+  PATCHES_INDEX_VERSION,
 } from '../format/index-format.js';
+import { isOfMachines } from '../format/machine-entries.js';
 import {
   byName,
   type IndexName,
@@ -104,8 +106,7 @@ export class Series {
   async encodeIndex(content: IndexContent): Promise<Uint8Array> {
     const plain = encode(INDEX, content);
     checkSize('the index of a backup', plain.length, INDEX_BYTES_MAX);
-    const version = [...content.entries.keys()].some(needsPatches) ? INDEX_VERSION : FIRST_INDEX_VERSION;
-    const flags = Uint8Array.of(version, Number(this.place.encryptionKey !== undefined));
+    const flags = Uint8Array.of(versionFor(content), Number(this.place.encryptionKey !== undefined));
     const bytes = concat([MAGIC, flags, await this.seal(plain)]);
     return concat([bytes, this.place.tools.sha256(bytes)]);
   }
@@ -148,4 +149,11 @@ export class Series {
     const { tools, encryptionKey } = this.place;
     return encryptionKey === undefined ? undefined : (this.#cipher ??= tools.cipherOf(encryptionKey, this.id.name));
   }
+}
+
+/** The earliest version whose readers overlook none of the entries. */
+function versionFor({ entries }: IndexContent): number {
+  const keys = [...entries.keys()];
+  if (keys.some(isOfMachines)) return INDEX_VERSION;
+  return keys.some(needsPatches) ? PATCHES_INDEX_VERSION : FIRST_INDEX_VERSION;
 }

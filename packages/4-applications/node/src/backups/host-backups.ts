@@ -4,6 +4,7 @@ import {
   type DroppedBackups,
   droppedBackups,
   GROUP_OF_KEYS,
+  type MemberSource,
   olderCopies,
   turnBackupsOff,
   WITHOUT_BACKUPS,
@@ -20,13 +21,17 @@ const ERASURE_WAIT_MS = { store: 3_000, all: 10_000 };
 
 /** The admin operations. */
 export function hostBackupsOf(
-  parts: () => { readonly gateway: Gateway; readonly backups: MemberBackups | undefined },
+  parts: () => {
+    readonly gateway: Gateway;
+    readonly backups: MemberBackups | undefined;
+    readonly source: MemberSource | undefined;
+  },
   runtime: Runtime,
 ): HostBackups {
   return {
     now: async (signal) => await backupNow(await parts().gateway.client({ signal }), runtime, signal),
     write: async (signal) => (await parts().backups?.takePoint(signal)) ?? WITHOUT_BACKUPS,
-    off: async (signal) => await turnBackupsOff(await parts().gateway.client({ signal }), signal),
+    off: async (signal) => await turnBackupsOff(await parts().gateway.client({ signal }), signal, parts().source?.keys),
     async afterErasure(given) {
       const { gateway, backups } = parts();
       const [all, store] = [linkedAbort(given), linkedAbort(given)];
@@ -57,8 +62,12 @@ export function hostBackupsOf(
 export function droppedStatus(
   groups: KvGroups,
   clusterId: string | null,
+  source: MemberSource | undefined,
 ): { readonly droppedBackups?: DroppedBackups } {
   const store = groups.machine(GROUP_OF_KEYS)?.store;
-  const dropped = store && droppedBackups(clusterId, (prefix) => upkeepValue(store, GROUP_OF_KEYS, prefix));
+  const dropped =
+    source === undefined
+      ? store && droppedBackups(clusterId, (prefix) => upkeepValue(store, GROUP_OF_KEYS, prefix))
+      : source.dropped();
   return dropped === undefined ? {} : { droppedBackups: dropped };
 }

@@ -3,6 +3,7 @@ import {
   type BackupPlace,
   type BackupSettings,
   type BackupsReport,
+  type MemberSource,
 } from '@flotilla/backups/internal';
 import { pause } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
@@ -24,10 +25,18 @@ export interface MemberBackups extends AsyncDisposable {
   readonly takePoint: HostBackups['write'];
 }
 
+interface MemberParts {
+  readonly node: ClusterNode;
+  readonly gateway: Gateway;
+  readonly files: MemberFiles;
+  /** Only with state machines over bytes. */
+  readonly source: MemberSource | undefined;
+}
+
 /** Does not wait for the store, or for the cluster. */
 export function startBackups(
   settings: BackupSettings,
-  { node, gateway, files }: { readonly node: ClusterNode; readonly gateway: Gateway; readonly files: MemberFiles },
+  { node, gateway, files, source }: MemberParts,
   { runtime, logger }: ServerLifecycle,
 ): MemberBackups {
   const backups = new AutomaticBackups(settings, {
@@ -36,6 +45,7 @@ export function startBackups(
       return { client: await gateway.client({ signal }), nodeId: node.nodeId };
     },
     ownPages: async (group, question) => await files.kept?.ownPages(group, question),
+    source,
     watchAccess: (stored, changed) => watchUnsavedAccess(node, stored, changed),
     runtime,
     software: VERSION,

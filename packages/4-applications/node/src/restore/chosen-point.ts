@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import {
   type BackupOrigin,
   type BackupPlace,
+  keysInStore,
   openPoint,
   readRecord,
   type RestorePoint,
@@ -25,6 +26,7 @@ export interface ChosenPoint {
   readonly facts: BackupPoint;
   readonly origin: BackupOrigin;
   readonly isInBucket: boolean;
+  readonly machines: RestorePoint['machines'];
   readonly bytes: RestorePoint['bytes'];
   readonly newestAccess: RestorePoint['newestAccess'];
 }
@@ -89,7 +91,7 @@ export async function choosePoint(
   const time = at === undefined ? undefined : parseTime(at, nowMs);
   if (cluster !== undefined) check('cluster', cluster, CLUSTER);
   const place = withBucketOptions(backupPlaceOf(location, { credentials, encryptionKey }, ownPlace), { onRetry });
-  const own = client && (await readRecord(client, signal));
+  const own = client && (await readRecord(keysInStore(client), signal));
   const skipped = client && time === undefined ? await undoPointSpans(client, signal) : [];
   const point = await openPoint(place, { atMs: time?.ms, cluster, own, skipped, nowMs, signal });
   const { timeMs, isComplete, lastCompleteMs } = point;
@@ -100,6 +102,7 @@ export async function choosePoint(
     facts: { cluster: point.cluster, timeMs, isComplete, lastCompleteMs, assumedZone: time?.assumedZone, isAtInFuture },
     origin: { to: place.store.name, folder: point.cluster, isEncrypted: place.encryptionKey !== undefined },
     isInBucket: isBucketLocation(location),
+    machines: point.machines,
     bytes: (options) => point.bytes(options),
     newestAccess: () => point.newestAccess(),
   };

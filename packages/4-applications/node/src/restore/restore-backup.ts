@@ -1,7 +1,6 @@
-import { join } from 'node:path';
 import { GROUP_OF_KEYS, originPair } from '@flotilla/backups/internal';
-import { EMPTY_ACCESS, restoreCluster, SERVERS_MAX, withTokensRevoked } from '@flotilla/cluster/internal';
-import { aborted, invalidArgument, shown } from '@flotilla/errors/internal';
+import { restoreCluster } from '@flotilla/cluster/internal';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
 import {
   type BackupContent,
@@ -12,7 +11,6 @@ import {
   restoredGroups,
 } from '@flotilla/kv/internal/backup';
 import type { RestoreProgress } from '@flotilla/protocol/internal';
-import { canonicalAddress } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { restoredTenants } from '@flotilla/tenants/internal';
@@ -20,8 +18,9 @@ import { markNewFolder } from '../server/folder-kind.js';
 import { restoreMarks, withAddedPairs } from './added-pairs.js';
 import { BackupInput } from './backup-input.js';
 import { type ChosenPoint, lastCompleteText } from './chosen-point.js';
-import { type KnownAccess, knownAccess } from './known-access.js';
-import { RestoreFolders } from './restore-folders.js';
+import { type KnownAccess, knownAccess, restoredAccess } from './known-access.js';
+import { checkNotAborted, RestoreFolders } from './restore-folders.js';
+import { openPlaces, placesOf, type RestorePlace } from './restore-places.js';
 import { planShares, type Share } from './restore-shares.js';
 import { type WaitingCounts, WaitingWork } from './waiting-work.js';
 
@@ -56,11 +55,7 @@ export interface RestoreBackupOptions {
 }
 
 /** A server of the restored cluster. */
-export interface RestoredServer extends Share {
-  readonly nodeId: number;
-  readonly address: string | undefined;
-  readonly dataFolder: string;
-}
+export interface RestoredServer extends Share, RestorePlace {}
 
 /** The result of a restore. */
 export interface Restored {
@@ -85,7 +80,7 @@ const CLOCK_SKEW_MS = 60_000;
  */
 export async function restoreBackup(options: RestoreBackupOptions): Promise<Restored> {
   const { dataFolder, nodeName, runtime, signal } = options;
-  const addresses = options.servers && checkedAddresses(options.servers);
+  const places = placesOf(options);
   await using input = await BackupInput.open(options.source);
   const read = (stage: RestoreProgress['stage'], spoolFolder?: string): BackupParts =>
     input.parts(
@@ -96,13 +91,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       spoolFolder === undefined ? undefined : () => spoolFolder,
     );
   await using folders = new RestoreFolders();
-  const places = addresses?.map((address, at) => {
-    return { nodeId: at + 1, address, dataFolder: join(dataFolder, String(at + 1)) };
-  }) ?? [{ nodeId: options.nodeId ?? 1, address: undefined, dataFolder }];
-  const nodes = [];
-  for (const { nodeId, address, dataFolder: folder } of places) {
-    nodes.push({ nodeId, addresses: address === undefined ? [] : [address], storage: await folders.open(folder) });
-  }
+  const nodes = await openPlaces(places, folders);
   const now = runtime.wallClock();
   const work = new WaitingWork();
   const whole = await inspectBackup(work.counted(read('reading', dataFolder)), now);
@@ -131,7 +120,6 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   for (const { storage } of nodes) await markNewFolder(storage.catalog, kind);
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
   const access = await knownAccess(content, options.source);
-  const known = access.state ?? EMPTY_ACCESS;
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
@@ -146,8 +134,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     others,
     runtime,
     replicationFactor,
-    // Any token may have been revoked after the backup.
-    access: options.keepTokens === true ? known : withTokensRevoked(known, runtime.wallClock()),
+    access: restoredAccess(access, options.keepTokens === true, runtime.wallClock()),
     vshards: head.vshards,
     keyspaces: head.keyspaces,
     groups: restoredGroups(abortable(written, options.interruption?.() ?? signal), {
@@ -192,21 +179,6 @@ async function* abortable(
     checkNotAborted(signal);
     yield part;
   }
-}
-
-function checkNotAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
-}
-
-/** @throws InvalidArgument */
-function checkedAddresses(servers: readonly string[]): string[] {
-  if (servers.length < 1 || servers.length > SERVERS_MAX) {
-    throw invalidArgument('servers', `--servers takes 1 to ${SERVERS_MAX} addresses, got ${servers.length}`);
-  }
-  const addresses = servers.map((address) => canonicalAddress(address.trim()));
-  const twice = addresses.find((address, at) => addresses.indexOf(address) !== at);
-  if (twice !== undefined) throw invalidArgument('servers', `--servers names ${twice} twice`);
-  return addresses;
 }
 
 /** The quota that a server would have in place of this process, in bytes. */

@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { aborted, invalidArgument } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
@@ -72,4 +72,9 @@ export class RestoreFolders implements AsyncDisposable {
     // A folder that another process has filled meanwhile stays.
     if (!this.#isKept) for (const folder of this.#created) await rmdir(folder).catch(() => undefined);
   }
+}
+
+/** The error undoes the restore, since it disposes of the folders. */
+export function checkNotAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
 }

@@ -18,7 +18,8 @@ import type { BackupPoint, Exactness, PointChoice, RestoreProgress } from '@flot
 import { systemRuntime } from '@flotilla/runtime/system';
 import { parsePath } from '../files/parse-path.js';
 import { choosePoint, fileAt, LOCATION, POINT_OPTION_NAMES } from './chosen-point.js';
-import { restoreBackup } from './restore-backup.js';
+import { restoreBackup, type RestoredServer } from './restore-backup.js';
+import { hasMachines, restoreMachines } from './restore-machines.js';
 
 /** Options for `restore`. */
 export interface RestoreOptions extends PointChoice {
@@ -123,6 +124,26 @@ export async function restore(options: RestoreOptions): Promise<RestoreResult> {
   }
   const dataFolder = resolve(parsePath(folder, 'folder'));
   const source = (await fileAt(from, options)) ?? (await choosePoint(from, options, { signal }));
+  if (hasMachines(source)) {
+    const { clusterId, access, servers } = await restoreMachines({
+      ...options,
+      source,
+      dataFolder,
+      runtime: systemRuntime,
+    });
+    return {
+      clusterId,
+      backupAtMs: source.facts.timeMs,
+      accessAtMs: access.timeMs,
+      point: source.facts,
+      exactness: 'exact',
+      lackedTenants: [],
+      waitingEffects: 0,
+      waitingMessages: 0,
+      isClockBehind: false,
+      servers: servers.map(publicServer),
+    };
+  }
   const restored = await restoreBackup({ ...options, source, dataFolder, runtime: systemRuntime });
   const { head, summary } = restored.content;
   return {
@@ -134,6 +155,10 @@ export async function restore(options: RestoreOptions): Promise<RestoreResult> {
     lackedTenants: summary.tenants?.damaged ?? [],
     ...restored.waiting,
     isClockBehind: restored.isClockBehind,
-    servers: restored.servers.map(({ nodeId, address, dataFolder: own }) => ({ nodeId, address, folder: own })),
+    servers: restored.servers.map(publicServer),
   };
+}
+
+function publicServer({ nodeId, address, dataFolder }: RestoredServer): RestoreResult['servers'][number] {
+  return { nodeId, address, folder: dataFolder };
 }

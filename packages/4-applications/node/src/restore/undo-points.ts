@@ -1,6 +1,6 @@
 // The point that is taken before a restore has the damage that the restore mends. So a later restore that names no time
 // must not take it for the newest point. The cluster remembers which points those are.
-import { readRecord, type TimeSpan } from '@flotilla/backups/internal';
+import { keysInStore, readRecord, type TimeSpan } from '@flotilla/backups/internal';
 import { toHex } from '@flotilla/bytes/internal';
 import type { FlotillaClient, TakenPoint } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
@@ -19,7 +19,7 @@ export async function takeUndoPoint(client: FlotillaClient, signal: AbortSignal)
   const key = UNDO_POINTS_PREFIX + toHex(systemRuntime.randomBytes(8));
   const note = (span: TimeSpan): Promise<unknown> =>
     client.put(key, JSON.stringify(span), { keyspace: DIRECTORY_KEYSPACE, ttlMs: KEPT_MS });
-  const afterMs = (await readRecord(client, signal)).lastPoint?.timeMs ?? 0;
+  const afterMs = (await readRecord(keysInStore(client), signal)).lastPoint?.timeMs ?? 0;
   // The point may be stored although this command is interrupted.
   await note({ afterMs });
   const point = await client.admin.backupNow({ signal }).catch(async (error: unknown) => {

@@ -1,4 +1,4 @@
-import type { BackupsReport } from '@flotilla/backups/internal';
+import { type BackupsReport, MachineBackups, type MemberSource } from '@flotilla/backups/internal';
 import type { OpenTelemetry } from '@flotilla/client';
 import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
@@ -11,8 +11,10 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
+import { BACKUP_TOOLS } from '../backups/backup-tools.js';
 import { droppedStatus, hostBackupsOf } from '../backups/host-backups.js';
 import { type MemberBackups, startBackups } from '../backups/member-backups.js';
+import { openSpoolFile } from '../backups/spool-file.js';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { EventLog } from '../log/event-log.js';
@@ -136,6 +138,10 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   if (quotaBytes !== 0 && stateMachine === undefined) stack.use(watchProcessMemory(groups));
   const acceptedBy = new Set<number>();
   let backups: MemberBackups | undefined;
+  let source: MemberSource | undefined;
+  const machines =
+    stateMachine &&
+    new MachineBackups({ runtime, tools: BACKUP_TOOLS, openSpool: () => openSpoolFile(config.dataFolder) });
   const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
     pid: process.pid,
     version: VERSION,
@@ -148,13 +154,13 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     certificate: reloader?.status() ?? null,
     memory: memoryStatus(groups),
     ...(backups && { backups: backups.report() }),
-    ...(config.backups === undefined && droppedStatus(groups, node.clusterId ?? null)),
+    ...(config.backups === undefined && droppedStatus(groups, node.clusterId ?? null, source)),
   });
   // The published options of a node leave these out.
   const unpublished = {
     programNeeds: files,
     rejoinsAfterRemoval: config.rejoinAfterRemoval,
-    hostBackups: hostBackupsOf(() => ({ gateway, backups }), runtime),
+    hostBackups: hostBackupsOf(() => ({ gateway, backups, source }), runtime),
   };
   const events = stack.use(new EventLog(logger, runtime));
   const { node, endpoint }: Pick<OpenNode, 'node' | 'endpoint'> = stack.use(
@@ -167,6 +173,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
+      ...(machines && { metadataStateMachine: () => machines.newRecordMachine() }),
       observers,
       ...(around.rebalancerParts && { rebalancerParts: around.rebalancerParts }),
       onEvent: (event) => {
@@ -186,6 +193,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       throw certifiedIdError(error, config.node, identity);
     }),
   );
+  if (machines !== undefined) source = stack.use(machines.serve(node));
   const gateway: Gateway = stack.use(
     startGateway({
       node,
@@ -202,7 +210,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
   if (config.backups !== undefined)
-    backups = stack.use(startBackups(config.backups, { node, gateway, files }, lifecycle));
+    backups = stack.use(startBackups(config.backups, { node, gateway, files, source }, lifecycle));
   const kept = stack.move();
   const { snapshots } = storage;
   return {

@@ -7,13 +7,15 @@ import type { Catalog, SnapshotStore } from '@flotilla/storage';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { CLUSTER_ID_BYTES, SERVING_LEVEL, INCARNATION_BYTES, nextIncarnation } from '@flotilla/wire/internal';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
-import type { PinnedSnapshot } from '../../host/state-machine.js';
+import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 import { type AccessState, EMPTY_ACCESS, REVOCATION_LEVEL } from '../metadata/access-state.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
+
+type LogPosition = Pick<StagedSnapshot, 'index' | 'term'>;
 
 /** A node of a restored cluster. */
 interface RestoredNode {
@@ -45,6 +47,8 @@ export interface RestoreClusterOptions extends RestoredNode {
     readonly group: number;
     readonly state: PinnedSnapshot;
     readonly voters?: readonly number[];
+    /** The log position of the state (default: the first entry). */
+    readonly position?: LogPosition;
   }>;
   /**
    * The id of a permanently lost cluster. The restored one becomes its next incarnation, so its clients continue.
@@ -53,6 +57,10 @@ export interface RestoreClusterOptions extends RestoredNode {
   readonly replaces?: string;
   /** Token keys and revocations (default none). */
   readonly access?: AccessState | undefined;
+  /** The cluster level that the states need (default: the lowest that serves). */
+  readonly level?: number;
+  /** Has the state for the user commands of group 0 (default none). */
+  readonly metadataStateMachine?: StateMachine;
 }
 
 /** A node whose storage is being written. */
@@ -64,8 +72,7 @@ interface NodeWriter {
   readonly staged: StagedSnapshot[];
 }
 
-/** The log position of each group's restored state. */
-const FIRST = { index: 1, term: 1 };
+const FIRST: LogPosition = { index: 1, term: 1 };
 
 /**
  * Writes the storage of a cluster with the given data, and resolves to its id. Start its nodes as usual, then let
@@ -81,12 +88,12 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
   for (const node of [options, ...others]) writers.push(await openWriter(node, randomBytes));
   const ids = writers.map(({ info }) => info.id);
   const placements = [
-    placed(METADATA_GROUP, ids.slice(0, votersAtRest(METADATA_GROUP, ids.length, replicationFactor))),
+    placed(METADATA_GROUP, ids.slice(0, votersAtRest(METADATA_GROUP, ids.length, replicationFactor)), FIRST),
   ];
-  for await (const { group, state, voters = ids.slice(0, 1) } of options.groups) {
-    const placement = placed(group, voters);
+  for await (const { group, state, voters = ids.slice(0, 1), position = FIRST } of options.groups) {
+    const placement = placed(group, voters, position);
     placements.push(placement);
-    await stage(writers, placement, state);
+    await stage(writers, placement, state, position);
   }
   const clusterId =
     replaces === undefined
@@ -97,14 +104,19 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     ...EMPTY_METADATA,
     index: FIRST.index,
     clusterId,
-    level: access.dropped === undefined ? SERVING_LEVEL : REVOCATION_LEVEL,
+    level: Math.max(options.level ?? 0, access.dropped === undefined ? SERVING_LEVEL : REVOCATION_LEVEL),
     access,
     replicationFactor,
     topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
     routing,
     targets: targetsOf(routing),
   };
-  await stage(writers, placements[0] as GroupPlacement, metadataSnapshot(metadata, undefined));
+  await stage(
+    writers,
+    placements[0] as GroupPlacement,
+    metadataSnapshot(metadata, options.metadataStateMachine),
+    FIRST,
+  );
   for (const { info, catalog, record, snapshots, staged } of writers) {
     const groups = staged
       .map(({ group }) => ({ group, incarnation: 0, founders: undefined, established: false }))
@@ -135,18 +147,19 @@ async function openWriter(node: RestoredNode, randomBytes: (length: number) => U
   return { info, catalog, record, snapshots: node.storage.snapshots, staged: [] };
 }
 
-function placed(group: number, voters: readonly number[]): GroupPlacement {
-  return { group, incarnation: 0, confIndex: FIRST.index, voters, learners: [] };
+function placed(group: number, voters: readonly number[], { index }: LogPosition): GroupPlacement {
+  return { group, incarnation: 0, confIndex: index, voters, learners: [] };
 }
 
 async function stage(
   writers: readonly NodeWriter[],
   { group, voters }: GroupPlacement,
   state: PinnedSnapshot,
+  { index, term }: LogPosition,
 ): Promise<void> {
   const holders = writers.filter(({ info }) => voters.includes(info.id));
   const stores = holders.map(({ snapshots }) => snapshots);
-  const snapshot = await stageSnapshot(stores, group, { ...FIRST, confState: onlyVoters(voters) }, state);
+  const snapshot = await stageSnapshot(stores, group, { index, term, confState: onlyVoters(voters) }, state);
   for (const { staged } of holders) staged.push(snapshot);
 }
 

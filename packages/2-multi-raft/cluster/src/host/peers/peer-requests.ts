@@ -95,6 +95,13 @@ export const RequestId = {
   TenantRollout: 124,
   QueryLeader: 125,
   NextPiece: 126,
+  ReadRecord: 130,
+  ReserveStates: 131,
+  PauseStates: 132,
+  ConfirmStates: 133,
+  KeepStates: 134,
+  ListState: 135,
+  ReadState: 136,
   QueryPage: 140,
 } as const;
 

@@ -48,8 +48,8 @@ export class RaftLoop implements AsyncDisposable {
   readonly firstSnapshots: FirstSnapshots;
   readonly healing: ReplicaHealing;
   readonly erasure: LogErasure;
+  readonly snapshots: Snapshots;
   readonly #log: LogEngine;
-  readonly #snapshots: Snapshots;
   readonly #peers: PeerNetwork;
   readonly #runtime: Runtime;
   readonly #epoch: EpochMark;
@@ -105,7 +105,7 @@ export class RaftLoop implements AsyncDisposable {
       room: (error) => {
         // Quiescent groups must lose their leadership too, or they would refuse all proposals.
         if (error !== undefined) for (const group of this.groups.set.all()) group.unquiesce();
-        if (error !== undefined) this.#snapshots.sender.freeRoom();
+        if (error !== undefined) this.snapshots.sender.freeRoom();
         options.onRoom?.(error);
       },
     });
@@ -116,11 +116,11 @@ export class RaftLoop implements AsyncDisposable {
       wake: () => this.#turns.wake(),
       proposalRefusal: () => this.#writer.noRoom,
       persistCommit: (group) => this.#appends.addCommit(group),
-      added: (group) => this.#snapshots.disk.added(group),
-      leaving: (group) => this.#snapshots.disk.markLeaving(group),
+      added: (group) => this.snapshots.disk.added(group),
+      leaving: (group) => this.snapshots.disk.markLeaving(group),
       drop: (group) => this.#drop(group),
     };
-    this.#snapshots = new Snapshots({
+    this.snapshots = new Snapshots({
       runtime,
       groups,
       store: options.snapshots,
@@ -144,11 +144,11 @@ export class RaftLoop implements AsyncDisposable {
       appends: this.#appends,
       applies: this.#applies,
       learners: this.#learners,
-      snapshots: this.#snapshots,
+      snapshots: this.snapshots,
     });
-    this.firstSnapshots = new FirstSnapshots(this.#snapshots);
-    this.erasure = new LogErasure(this.#snapshots, this.#log);
-    this.healing = new ReplicaHealing(this.#snapshots, this.#log, options.rebuildPeers);
+    this.firstSnapshots = new FirstSnapshots(this.snapshots);
+    this.erasure = new LogErasure(this.snapshots, this.#log);
+    this.healing = new ReplicaHealing(this.snapshots, this.#log, options.rebuildPeers);
     groups.set.driver = driver;
     groups.observe({ groupStopped: () => this.#count('group_stopped') });
   }
@@ -159,7 +159,7 @@ export class RaftLoop implements AsyncDisposable {
   }
 
   snapshotSizesOf(group: number): SnapshotSizes {
-    return this.#snapshots.sizesOf(group);
+    return this.snapshots.sizesOf(group);
   }
 
   /**
@@ -201,14 +201,14 @@ export class RaftLoop implements AsyncDisposable {
     if (this.#state !== 'new') throw loopStartedTwice(this.#state);
     this.#state = 'starting';
     try {
-      const opening = openGroups(groups, expected, this.#log, this.#snapshots);
+      const opening = openGroups(groups, expected, this.#log, this.snapshots);
       this.#opening = opening.catch(() => undefined);
       await opening;
       this.#abort.signal.throwIfAborted();
       this.#state = 'running';
       this.metrics.up = 1;
       this.#attachPeers();
-      void new StorageScrubbing(this.#snapshots, this.#log).run();
+      void new StorageScrubbing(this.snapshots, this.#log).run();
       void this.erasure.run();
       this.#turns.wake();
     } catch (error) {
@@ -229,7 +229,7 @@ export class RaftLoop implements AsyncDisposable {
       },
       broken: (node) => this.#broken(node),
       snapshotStream: (node, stream) => {
-        if (this.#state === 'running') this.#snapshots.installer.receive(node, stream);
+        if (this.#state === 'running') this.snapshots.installer.receive(node, stream);
         else stream.abort(nodeStops());
       },
     });
@@ -245,14 +245,14 @@ export class RaftLoop implements AsyncDisposable {
     const held = this.groups.set.get(group);
     const refusal = this.#refusal() ?? held?.refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
-    return held === undefined ? Promise.reject(groupNotFound(group)) : this.#snapshots.taker.take(held);
+    return held === undefined ? Promise.reject(groupNotFound(group)) : this.snapshots.taker.take(held);
   }
 
   /** Fails pending requests with Shutdown, and waits for the writes in flight. Does not close log, store or peers. */
   async stop(): Promise<void> {
     if (this.#state === 'running' && !this.isSilent) {
       this.#outbox.drain(this.#epoch.current());
-      this.#snapshots.disk.checkpointLast(this.groups.set.all());
+      this.snapshots.disk.checkpointLast(this.groups.set.all());
     }
     if (this.#state !== 'failed') this.#state = 'stopped';
     // After a restart without a quorum, nobody could tell the groups that their last entries are committed.
@@ -260,7 +260,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#halt(undefined);
     if (commits.length > 0) this.#writer.writeLast(commits);
     await this.#writer.unlessStalled(this.#writer.writing ?? this.#opening);
-    await this.#snapshots.stop();
+    await this.snapshots.stop();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -306,7 +306,7 @@ export class RaftLoop implements AsyncDisposable {
     else this.#outbox.flush(this.#epoch.current());
     this.#writer.start();
     // Applying has its own budget, so that a flood of messages cannot starve it.
-    const { files, taker } = this.#snapshots;
+    const { files, taker } = this.snapshots;
     const applyingSince = this.#runtime.now();
     const isOver = (): boolean => this.#runtime.now() - applyingSince >= TURN_BUDGET_MS;
     const applying = (group: Group): void => taker.shrunk.measure(group);
@@ -343,7 +343,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#turns.wake();
     return durable.then(() => {
       this.#appends.forget(group.id);
-      return this.#snapshots.drop(group.id);
+      return this.snapshots.drop(group.id);
     });
   }
 

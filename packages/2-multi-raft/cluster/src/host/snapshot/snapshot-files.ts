@@ -47,9 +47,9 @@ export class SnapshotFiles {
   readonly exclusive: KeyedMutex = new KeyedMutex();
   /** The newest complete snapshot of each group. */
   readonly newest: Map<number, StoredSnapshot> = new Map();
+  readonly paces: Readonly<Record<Priority, BackgroundPace>>;
   readonly #context: SnapshotContext;
   readonly #oldestSending: (group: number) => number;
-  readonly #paces: Readonly<Record<Priority, BackgroundPace>>;
   /** They stay on the disk until a new snapshot has replaced them. */
   readonly #unreadable = new WeakSet<StoredSnapshot>();
   /** See `PartialSnapshots`. That of one from a peer, or from before the start, is unknown. */
@@ -64,7 +64,7 @@ export class SnapshotFiles {
     this.#context = context;
     this.#oldestSending = oldestSending;
     // Only the background pace learns of requests, so urgent work never pauses.
-    this.#paces = { urgent: new BackgroundPace(runtime, signal), background: new BackgroundPace(runtime, signal) };
+    this.paces = { urgent: new BackgroundPace(runtime, signal), background: new BackgroundPace(runtime, signal) };
   }
 
   /** Fills `newest`. Removes partial files that are too old to be resumed, now and periodically. */
@@ -96,13 +96,13 @@ export class SnapshotFiles {
   /** Slows background work after requests were served, unless the logs are so long that proposals may be refused. */
   yieldToRequests(): void {
     const { groups, options } = this.#context;
-    if (groups.set.logBytes <= options.nodeBytesMax / 2) this.#paces.background.served();
+    if (groups.set.logBytes <= options.nodeBytesMax / 2) this.paces.background.served();
   }
 
   /** Repeats a short step at the background pace, until it returns false or the node stops. */
   async inBackground(step: () => boolean | Promise<boolean>): Promise<void> {
     while (!this.#context.signal.aborted) {
-      const endStep = this.#paces.background.begin();
+      const endStep = this.paces.background.begin();
       if (!(await step())) return;
       await endStep();
     }
@@ -117,7 +117,7 @@ export class SnapshotFiles {
     isWanted: () => boolean = () => true,
   ): Promise<StoredSnapshot> {
     const { store, signal } = this.#context;
-    const pace = this.#paces[priority];
+    const pace = this.paces[priority];
     if (signal.aborted) throw snapshotAborted();
     const writer = await store.create(group, mark);
     try {
@@ -153,7 +153,7 @@ export class SnapshotFiles {
     const id = Math.floor(this.#context.runtime.random() * 2 ** 32);
     const title = { ...appliedMark(group), id, base, restoredBytes: partial?.restoredBytes(base) ?? 0 };
     const pin = (): PinnedSnapshot => pinChecked(group.machine, () => undefined);
-    return new StreamedSnapshot(title, paced(partial?.since(base, pin) ?? pin(), this.#paces.background));
+    return new StreamedSnapshot(title, paced(partial?.since(base, pin) ?? pin(), this.paces.background));
   }
 
   /** How far the snapshot of a group is that is being written. */
@@ -191,7 +191,7 @@ export class SnapshotFiles {
     const { runtime, store, signal } = this.#context;
     const restore = (): Promise<void> => {
       const content = store.read(snapshot);
-      const chunks = machine.restoresInSlices === true ? timeSlices(content, this.#paces[priority]) : content;
+      const chunks = machine.restoresInSlices === true ? timeSlices(content, this.paces[priority]) : content;
       return restoreMachine(machine, chunks, signal);
     };
     return restoreInAttempts(runtime, signal, () => abortable(signal, restore));

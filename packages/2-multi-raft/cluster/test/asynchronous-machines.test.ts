@@ -155,3 +155,18 @@ test('a query that ends early because its member stops gives no answer', async (
   await world.node(2).stop();
   expect(await answer).toBe('NotReady');
 });
+
+test('a query ends when its caller gives up, so that commands go on', async () => {
+  const world = await Engines.running();
+  world.pause = (_, call, signal) => call === 'query' && new Promise((end) => signal?.addEventListener('abort', end));
+  expect(await world.settle(world.texts(1, 1_000).catch(({ code }) => code))).toBe('Timeout');
+  await world.settle(world.call(1, 'next', 1_000));
+});
+
+test('a follower that is held up gets a long answer from the leader, which computes it once', async () => {
+  const world = await Engines.running();
+  let queries = 0;
+  world.pause = (id, call) => (call === 'query' ? (queries++, world.sleep(6_000)) : id === 3 && forever());
+  await world.write(1);
+  expect([await world.settle(world.texts(3)), queries]).toEqual([world.written, 1]);
+});

@@ -1,8 +1,9 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
+import { delay } from '@flotilla/runtime';
 import { openStorage } from '@flotilla/storage';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { type Command, SessionStateMachine } from '../src/index.js';
+import { type Command, type RunningQuery, SessionStateMachine } from '../src/index.js';
 import { ClusterWorld } from './world/cluster-world.js';
 import { membersOf, RaftNodes } from './world/raft-nodes.js';
 import { RecordingMachine } from './world/recording-machine.js';
@@ -210,7 +211,14 @@ test('every member gets an answer of 9 MiB, and none gets one above 128 MiB', as
 test('each key has idempotency keys of its own, which follow it through a split', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 }, wrap: (machine) => new SessionStateMachine(machine) });
   await world.startCluster('a', 'b');
-  const keys = ['{shop}1', '{shop}2', ...Array.from({ length: 8 }, (_, at) => `key${at}`)];
+  // The first two have the same CRC-32C.
+  const keys = [
+    '56c02a9cb09d',
+    'c8bb848a97bb',
+    '{shop}1',
+    '{shop}2',
+    ...Array.from({ length: 8 }, (_, at) => `key${at}`),
+  ];
   const callAll = (name: string, options: object = { idempotencyKey: 'once' }) => {
     const call = (key: string) =>
       world.node(name).node.call(key, utf8Encode(`${vshardOfKey(utf8Encode(key))}`), options);
@@ -226,6 +234,8 @@ test('each key has idempotency keys of its own, which follow it through a split'
   expect(applied).toHaveLength(keys.length);
   for (const idempotencyKey of ['', 'é', 7, 'k'.repeat(256)])
     await expect(callAll('a', { idempotencyKey })).rejects.toMatchObject({ details: { argument: 'idempotencyKey' } });
+  const long = world.node('a').node.call('k'.repeat(4_097), utf8Encode('1'), { idempotencyKey: 'once' });
+  await expect(long).rejects.toMatchObject({ code: 'LimitExceeded' });
 });
 
 test('an idempotency key is refused below cluster level 12', async () => {
@@ -246,4 +256,36 @@ test('a leader ends an idempotency key after ten minutes', async () => {
   expect(await call()).toEqual(first);
   await world.virtual.advance(100_000);
   expect(await call()).not.toEqual(first);
+});
+
+test('through any member, a long query runs once, and ends when its caller gives up', async () => {
+  const signals: AbortSignal[] = [];
+  const query = async (question: Uint8Array, { signal }: RunningQuery) => {
+    signals.push(signal);
+    await delay(runtime, 7_000, signal);
+    return question;
+  };
+  const wrap = (machine: RecordingMachine) => new SessionStateMachine(Object.assign(machine, { query }));
+  const world = new ClusterWorld({ config: { numGroups: 1 }, wrap });
+  const runtime = world.virtual.createRuntime();
+  for (const { node } of await world.startCluster('a', 'b')) {
+    const ask = (timeoutMs: number) => node.query('key', utf8Encode('long'), { timeoutMs });
+    expect(utf8Decode(await world.settle(ask(20_000)))).toBe('long');
+    expect(await world.outcome(ask(1_000))).toMatchObject({ code: 'Timeout' });
+    await world.virtual.advance(100);
+    expect(signals.splice(0).map(({ aborted }) => aborted)).toEqual([false, true]);
+  }
+});
+
+test('a query goes to another member when the one that was asked falls silent', async () => {
+  // The connection breaks only after 20 s.
+  const config = { numGroups: 1, electionTimeoutMs: 2_000 };
+  const world = new ClusterWorld({ config, wrap: (machine) => new SessionStateMachine(withQuery(machine)) });
+  const nodes = await world.startCluster('a', 'b', 'c');
+  await world.until(() => world.settled(3));
+  const leads = ({ node }: (typeof nodes)[number]) =>
+    node.groupStatuses().some(({ group, role }) => group === 1 && role === 'leader');
+  nodes.find(leads)!.runtime.pause();
+  const answer = nodes.find((each) => !leads(each))!.node.query('key', utf8Encode('none'), { timeoutMs: 15_000 });
+  expect(utf8Decode(await world.settle(answer))).toBe('0');
 });

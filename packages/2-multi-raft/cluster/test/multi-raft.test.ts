@@ -1,9 +1,11 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
+import { delay } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import type { MultiRaft } from '../src/index.js';
 import { BUSY_SENDS, SEND_DELAY_MS } from '../src/host/raft-loop/delayed-send.js';
 import { MultiRaftNodes } from './world/multi-raft-nodes.js';
 import { membersOf } from './world/raft-nodes.js';
+import { RecordingMachine } from './world/recording-machine.js';
 
 describe('MultiRaft: many groups, placed by the caller', () => {
   test('commands from any node reach the leader of each group, and a restart reopens the groups', async () => {
@@ -138,4 +140,28 @@ describe('MultiRaft: a group of three', () => {
     for (const { id } of followers) expect(fleet.texts(id, 1)).toHaveLength(1 + proposals);
     await fleet.stopAll();
   });
+});
+
+test('a query of a MultiRaft goes to its group, and never sees half a command', async () => {
+  const fleet = new MultiRaftNodes(8);
+  const runtime = fleet.virtual.createRuntime();
+  function stateMachine(group: number) {
+    let halves = 0;
+    async function apply(commands: readonly unknown[]) {
+      halves += commands.length;
+      await delay(runtime, 30);
+      halves += commands.length;
+      return commands.map(() => new Uint8Array(0));
+    }
+    return Object.assign(new RecordingMachine(), { apply, query: () => Uint8Array.of(group, halves) }) as never;
+  }
+  const node = await fleet.start(1, [1], { stateMachine });
+  for (const group of [1, 2]) await fleet.settle(node.addGroup(group, [1]));
+  await fleet.settle(node.propose(2, utf8Encode('first')));
+  const second = node.propose(2, utf8Encode('second'));
+  await fleet.virtual.advance(15);
+  const answers = await fleet.settle(Promise.all([1, 2].map((group) => node.query(group, new Uint8Array(0)))));
+  expect(answers).toEqual([Uint8Array.of(1, 0), Uint8Array.of(2, 4)]);
+  await fleet.settle(second);
+  await fleet.stopAll();
 });

@@ -194,3 +194,20 @@ test('a member of release 0.11 gives a refusal, until it is upgraded', async () 
   allOf(older);
   expect(await world.settle(keysOf(entries))).toEqual([]);
 });
+
+test('an engine that is slow to find its first entry still fills its pages', async () => {
+  const names = namesOf(3_000);
+  const { world, counts, all } = await scene(
+    async function* (range) {
+      await delay(runtime, 6_000);
+      yield* within(names, range).map((name) => entryOf(name));
+    },
+    2,
+    ['a', 'b', 'c'],
+  );
+  const runtime = world.virtual.createRuntime();
+  for (const each of [all, allOf(world.node('b'))]) {
+    counts.pages = 0;
+    expect([(await world.settle(keysOf(each.query(QUESTION, PATIENT)))).length, counts.pages]).toEqual([3_000, 4]);
+  }
+});

@@ -30,7 +30,7 @@ export interface ForkedState extends PinnedSnapshot {
 
 /** The second argument of a machine's `query`. */
 export interface RunningQuery {
-  /** Aborts when the state is about to be replaced or closed, which waits for the query to end. */
+  /** Aborts when the caller has given up, and before the state is replaced or closed, which waits for the query. */
   readonly signal: AbortSignal;
 }
 

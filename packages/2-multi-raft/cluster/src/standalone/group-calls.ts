@@ -1,9 +1,9 @@
-import { check, notReady, TEXT } from '@flotilla/errors/internal';
+import { check, incompatibleVersion, notReady, TEXT } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { canonicalAddress, isAdvertisable } from '@flotilla/routing/internal';
 import { argumentError } from '../host/errors.js';
 import { GenerationKeeper, localGeneration } from '../host/session/generation-keeper.js';
-import { callWithKey, checkKeysLevel, type CommandCallOptions, KEYS_LEVEL } from '../host/session/keyed-command.js';
+import { callWithKey, type CommandCallOptions, KEYS_LEVEL } from '../host/session/keyed-command.js';
 import { type CallOptions, Retries } from '../host/session/retries.js';
 import { SessionCalls } from '../host/session/session-calls.js';
 import { SessionExpiry } from '../host/session/session-expiry.js';
@@ -51,10 +51,13 @@ export class GroupCalls {
   call(command: Uint8Array, options: CommandCallOptions): Promise<Uint8Array> {
     const { idempotencyKey: key } = options;
     if (key === undefined) return this.#sessions.call(VSHARD, command, options);
-    return callWithKey(this.#retries, { vshard: VSHARD, scope: 0, key, command }, options, (envelope) => {
+    return callWithKey(this.#retries, { vshard: VSHARD, scope: '', key, command }, options, (envelope) => {
       // A single group has no cluster level. An old member that is down now stops at the command, until it is upgraded.
-      for (const node of this.#members.addresses.keys())
-        checkKeysLevel(this.#parts.links.understoodLevelOf(node) ?? KEYS_LEVEL);
+      for (const node of this.#members.addresses.keys()) {
+        const level = this.#parts.links.understoodLevelOf(node) ?? KEYS_LEVEL;
+        if (level < KEYS_LEVEL)
+          throw incompatibleVersion(`${KEYS_LEVEL}`, `${level}`, `idempotencyKey needs release 0.12 on member ${node}`);
+      }
       return this.#send(envelope);
     });
   }

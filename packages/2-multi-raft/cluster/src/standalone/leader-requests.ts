@@ -84,12 +84,19 @@ export class LeaderRequests {
   /**
    * Sends a request once, to the leader that is known now.
    * @param here Answers it if that is this node
+   * @param signal Takes the place of the timeout
    */
-  async askLeader<Q, A>(group: number, kind: RequestKind<Q, A>, question: Q, here: () => Promise<A>): Promise<A> {
+  async askLeader<Q, A>(
+    group: number,
+    kind: RequestKind<Q, A>,
+    question: Q,
+    here: () => Promise<A>,
+    signal?: AbortSignal,
+  ): Promise<A> {
     const { leader } = this.#groups.status(group);
     if (leader === undefined) throw notReady(`group ${group} has no leader${this.#missing()}`);
     if (leader === this.#groups.nodeId) return here();
-    return this.#requests.call(leader, kind, question, { timeoutMs: ATTEMPT_MS, group });
+    return this.#requests.call(leader, kind, question, { timeoutMs: signal ? Infinity : ATTEMPT_MS, group, signal });
   }
 
   async #notApplied(proposal: LocalProposal, error: FlotillaError | undefined): Promise<Proposed> {

@@ -10,6 +10,7 @@ import { checkedProposal, checkWait, TIMED } from '../host/options/argument-chec
 import { refuseOption } from '../host/options/option-checks.js';
 import { FormerFolders } from './former-folders.js';
 import { FounderChecks } from './founder-checks.js';
+import { GroupQueries } from './group-queries.js';
 import { LeftGroups } from './left-groups.js';
 import type { ProposeOptions } from './leader-waits.js';
 import { confChangeOf, type MemberChange } from './member-change.js';
@@ -79,6 +80,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   #founders!: FounderChecks;
   #changes!: ReplicaChanges;
   #formerFolders!: FormerFolders;
+  #queries!: GroupQueries;
 
   /**
    * @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an
@@ -139,6 +141,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     this.#founders = new FounderChecks(running, setup, this.#peers);
     this.#changes = new ReplicaChanges(running, this.#members, this.#peers, this.#founders);
     this.#formerFolders = new FormerFolders(running, setup.folders, setup.replicas);
+    this.#queries = new GroupQueries(running);
   }
 
   /**
@@ -272,6 +275,15 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   async read(group: number, options: ProposeOptions = {}): Promise<number> {
     checkWait(options, TIMED);
     return this.runningParts().leader.read(group, options);
+  }
+
+  /**
+   * Asks the `query` method of the group's state machine, after a `read` and between two batches: the answer is
+   * linearizable. Rejects as `read` does, or with InvalidArgument if that method is missing or throws.
+   */
+  async query(group: number, question: Uint8Array, options: ProposeOptions = {}): Promise<Uint8Array> {
+    this.runningParts();
+    return this.#queries.query(group, question, options);
   }
 
   /**

@@ -7,7 +7,7 @@ import { firstRoster } from '../host/catalog/roster.js';
 import { argumentError } from '../host/errors.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { GroupStatus } from '../host/group/group-status.js';
-import { checkedCopy, checkedProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
+import { checkedProposal, checkStateMachine, checkWait, TIMED } from '../host/options/argument-checks.js';
 import { refuseOption } from '../host/options/option-checks.js';
 import { CALL_OPTIONS, type CommandCallOptions } from '../host/session/keyed-command.js';
 import type { CallOptions } from '../host/session/retries.js';
@@ -164,10 +164,8 @@ export class RaftNode extends StandaloneNode {
    * does, or with InvalidArgument if that method is missing or throws.
    */
   async query(question: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const own = checkedCopy('question', question);
-    checkWait(options, TIMED);
     this.runningParts();
-    return this.#queries.query(own, options);
+    return this.#queries.query(GROUP, question, options);
   }
 
   /**

@@ -1,13 +1,13 @@
-import { incompatibleVersion, limitExceeded, notReady } from '@flotilla/errors/internal';
+import { limitExceeded, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard, VSHARD_COUNT } from '@flotilla/routing';
 import { abortedByCaller } from '../../host/errors.js';
 import { checkedCopy, checkWait, TIMED } from '../../host/options/argument-checks.js';
 import type { CallOptions, Retries } from '../../host/session/retries.js';
 import type { QueryEntry } from '../../host/state-machine.js';
-import { levelSupport } from '../metadata/cluster-level.js';
 import { retriesIn } from './key-calls.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 import { type PageAnswer, PageRequests, type QueryTask, QUESTION_BYTES_MAX } from './page-requests.js';
+import { requireLevel } from './require-level.js';
 
 /** The cluster level from which every member answers requests for pages. */
 const QUERY_ALL_LEVEL = 12;
@@ -78,26 +78,14 @@ export class AllGroups {
 
   /** The routing may be stale. A group then names the splits that it lacks. */
   #firstTasks(): QueryTask[] {
-    this.#checkLevel();
+    // It refuses before the first entry, so that the outcome does not depend on which members lead.
+    requireLevel(this.#node, 'queryAll', QUERY_ALL_LEVEL);
     const { routing } = this.#node.view.state;
     const byGroup = Map.groupBy(Array(VSHARD_COUNT).keys(), (vshard) => groupOfVshard(routing, vshard));
     return Array.from(byGroup, ([group, vshards]) => {
       if (group === undefined) throw notReady(`vShard ${vshards[0]} belongs to no group that this node knows of`);
       return { group, vshards, after: undefined };
     });
-  }
-
-  /** It refuses before the first entry, so that the outcome does not depend on which members lead. */
-  #checkLevel(): void {
-    const { peers } = this.#node.requireMember();
-    const { level, topology } = this.#node.view.state;
-    if (level >= QUERY_ALL_LEVEL) return;
-    const needs = `queryAll needs cluster level ${QUERY_ALL_LEVEL}, and the cluster is at level ${level}`;
-    const { heldBackBy } = levelSupport(topology, QUERY_ALL_LEVEL, (node) => peers.understoodLevelOf(node));
-    const older = heldBackBy.filter((node) => peers.understoodLevelOf(node) !== undefined);
-    if (older.length === 0) throw notReady(`${needs}. The level rises once all members are connected`);
-    const advice = `Upgrade node ${older.join(', ')} to release 0.12, or raise its maxClusterLevel`;
-    throw incompatibleVersion(`${QUERY_ALL_LEVEL}`, `${level}`, `${needs}. ${advice}`);
   }
 }
 

@@ -1,19 +1,19 @@
-import { crc32c, utf8Encode } from '@flotilla/bytes/internal';
-import { badArgument, isBytes, notReady } from '@flotilla/errors/internal';
+import { toHex, utf8Encode } from '@flotilla/bytes/internal';
+import { badArgument, checkSize, isBytes } from '@flotilla/errors/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { nodeStops } from '../../host/errors.js';
 import { checkedCopy, checkedProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
 import {
   CALL_OPTIONS,
   callWithKey,
-  checkKeysLevel,
   type CommandCallOptions,
   KEYS_LEVEL,
+  SCOPE_BYTES_MAX,
 } from '../../host/session/keyed-command.js';
 import { type CallOptions, Retries } from '../../host/session/retries.js';
 import { SessionCalls } from '../../host/session/session-calls.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
-import { CALL_GROUP, QUERY_GROUP } from './vshard-requests.js';
+import { requireLevel } from './require-level.js';
 
 /** The calls and queries by key of a node. They wait until it belongs to a cluster. */
 export class KeyCalls {
@@ -26,7 +26,7 @@ export class KeyCalls {
     this.#retries = retriesIn(lifecycle);
     this.#sessions = new SessionCalls(
       this.#retries,
-      async (vshard, envelope) => lifecycle.requireWriter().vshards.send(CALL_GROUP, vshard, envelope),
+      async (vshard, envelope) => lifecycle.requireWriter().vshards.call(vshard, envelope),
       (vshard) => lifecycle.member?.generations.of(groupOfVshard(lifecycle.view.state.routing, vshard) ?? 0) ?? 0,
     );
   }
@@ -35,15 +35,12 @@ export class KeyCalls {
     const bytes = bytesOf(key);
     const [vshard, own] = [vshardOfKey(bytes), checkedProposal(command, options, CALL_OPTIONS)];
     if (options.idempotencyKey === undefined) return this.#sessions.call(vshard, own, options);
-    const keyed = { vshard, scope: crc32c(bytes), key: options.idempotencyKey, command: own };
+    checkSize('the key of a call with an idempotencyKey', bytes.length, SCOPE_BYTES_MAX);
+    const keyed = { vshard, scope: toHex(bytes), key: options.idempotencyKey, command: own };
     return callWithKey(this.#retries, keyed, options, (envelope) => {
       const { vshards } = this.#lifecycle.requireWriter();
-      const { level, epoch } = this.#lifecycle.view.state;
-      // Under its first leader, a cluster raises its level as soon as all seeds have joined.
-      if (level < KEYS_LEVEL && epoch <= 1 && this.#lifecycle.config.maxClusterLevel >= KEYS_LEVEL)
-        throw notReady('idempotencyKey needs all seeds to have joined, with release 0.12');
-      checkKeysLevel(level);
-      return vshards.send(CALL_GROUP, vshard, envelope);
+      requireLevel(this.#lifecycle, 'idempotencyKey', KEYS_LEVEL);
+      return vshards.call(vshard, envelope);
     });
   }
 
@@ -51,8 +48,8 @@ export class KeyCalls {
     const vshard = vshardOfKey(bytesOf(key));
     const own = checkedCopy('question', question);
     checkWait(options, TIMED);
-    return this.#retries.run('query', options, async () =>
-      this.#lifecycle.requireMember().vshards.send(QUERY_GROUP, vshard, own),
+    return this.#retries.run('query', options, async (_, signal) =>
+      this.#lifecycle.requireMember().vshards.query(vshard, own, signal),
     );
   }
 }

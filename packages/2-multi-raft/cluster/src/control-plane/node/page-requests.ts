@@ -13,6 +13,7 @@ import { hasSessions } from '../../host/session/session-layer.js';
 import type { QueryEntry } from '../../host/state-machine.js';
 import { throughVoters } from '../control/through-leader.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
+import { queryPeer, readForPeer } from './query-waits.js';
 
 export const QUESTION_BYTES_MAX = 1_048_576;
 
@@ -54,7 +55,7 @@ export class PageRequests {
 
   constructor(node: NodeLifecycle) {
     this.#node = node;
-    node.requests.handle(this.#kind, (request) => this.#answer(request));
+    node.requests.handle(this.#kind, (request, _from, signal) => this.#answer(request, signal));
   }
 
   /** Makes one attempt. It does not wait for an election. */
@@ -69,20 +70,20 @@ export class PageRequests {
     const request = { ...task, question };
     return throughVoters({ peers, runtime }, { group, leader: control.leaders.leaderOf(group), voters }, (node) =>
       node === peers.nodeId
-        ? this.#answer(request)
-        : peers.call(node, this.#kind, request, { group, signal }).catch((error: unknown) => {
+        ? this.#answer(request, signal)
+        : queryPeer({ peers, runtime }, node, this.#kind, request, signal).catch((error: unknown) => {
             // A member that is starting has its connections a moment before it knows this request.
             throw isFlotillaError(error, 'MalformedFrame') ? notReady(`node ${node} does not answer queryAll`) : error;
           }),
     );
   }
 
-  async #answer({ group, vshards, after, question }: PageRequest): Promise<PageAnswer> {
+  async #answer({ group, vshards, after, question }: PageRequest, given: AbortSignal): Promise<PageAnswer> {
     const { groups } = this.#node.requireMember().data;
-    await groups.readIndex(group);
+    await readForPeer(this.#node.runtime, groups, group, given);
     const asked = new Set(vshards);
     // No fork comes between the look at the splits and the first step of the machine, since both share a turn.
-    return groups.inQueryTurn(group, async (machine, { signal }): Promise<PageAnswer> => {
+    return groups.inQueryTurn(group, given, async (machine, { signal }): Promise<PageAnswer> => {
       const wrapper = groups.stateMachine(group);
       const splits = hasSessions(wrapper) ? wrapper.splits.ofVshards : [];
       const split = splits.find((each) => each.vshards.some((vshard) => asked.has(vshard)));

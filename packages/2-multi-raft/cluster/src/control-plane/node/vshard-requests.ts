@@ -8,9 +8,10 @@ import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { decodeSessionResult } from '../../host/session/session-result.js';
 import { hasSessions } from '../../host/session/session-layer.js';
 import type { Peers } from '../control/peers.js';
-import { type LeaderFinder, throughVoters } from '../control/through-leader.js';
+import { type KnownGroup, type LeaderFinder, throughVoters } from '../control/through-leader.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import type { ClientTraffic } from '../rebalancer/own-load.js';
+import { queryPeer, readForPeer } from './query-waits.js';
 
 interface VshardRequest {
   readonly group: number;
@@ -24,7 +25,7 @@ const CODECS = { question: struct<VshardRequest>({ group: varint, vshard: varint
 /** A session envelope for the leader of a group. The answer is the result of the wrapped state machine. */
 export const CALL_GROUP: VshardRequestKind = { id: RequestId.CallGroup, name: 'call a group', ...CODECS };
 /** A linearizable query for any replica of a group. */
-export const QUERY_GROUP: VshardRequestKind = { id: RequestId.QueryGroup, name: 'query a group', ...CODECS };
+const QUERY_GROUP: VshardRequestKind = { id: RequestId.QueryGroup, name: 'query a group', ...CODECS };
 
 /** Options for `VshardRequests`. */
 export interface VshardRequestsOptions {
@@ -42,18 +43,43 @@ export class VshardRequests {
 
   constructor(options: VshardRequestsOptions) {
     this.#options = options;
-    for (const kind of [CALL_GROUP, QUERY_GROUP]) options.peers.handle(kind, (request) => this.#answer(kind, request));
+    const { runtime, groups, peers } = options;
+    peers.handle(CALL_GROUP, (request) => this.#propose(request));
+    peers.handle(QUERY_GROUP, (request, _from, signal) =>
+      this.#query(request, signal, () => readForPeer(runtime, groups, request.group, signal)),
+    );
+  }
+
+  /** @param body A session envelope */
+  call(vshard: number, body: Uint8Array): Promise<Uint8Array> {
+    const { peers } = this.#options;
+    return this.#send(vshard, (node, group) => {
+      const request = { group, vshard, body };
+      return node === peers.nodeId ? this.#propose(request) : peers.call(node, CALL_GROUP, request, { group });
+    });
+  }
+
+  /** @param signal Ends the query, also at another node */
+  query(vshard: number, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    const { groups, peers } = this.#options;
+    return this.#send(vshard, (node, group) => {
+      const request = { group, vshard, body };
+      if (node === peers.nodeId) return this.#query(request, signal, () => groups.readIndex(group));
+      return queryPeer(this.#options, node, QUERY_GROUP, request, signal);
+    });
   }
 
   /** Makes one attempt. It follows redirects, and does not wait for an election. */
-  async send(kind: VshardRequestKind, vshard: number, body: Uint8Array): Promise<Uint8Array> {
-    const { routing } = this.#options.view.state;
+  async #send(vshard: number, ask: (node: number, group: number) => Promise<Uint8Array>): Promise<Uint8Array> {
+    const { view, leaders } = this.#options;
+    const { routing } = view.state;
     let group = groupOfVshard(routing, vshard);
     if (group === undefined) throw notReady(`vShard ${vshard} belongs to no group that this node knows of`);
     const voters = routing.groups.get(group)?.voters ?? [];
     for (;;) {
+      const known: KnownGroup = { group, leader: leaders.leaderOf(group), voters };
       try {
-        return await this.#askGroup(kind, { group, vshard, body }, voters);
+        return await throughVoters(this.#options, known, (node) => ask(node, known.group));
       } catch (error) {
         // The child of a split serves on the voters of its parent before the routing names it.
         const child: number | undefined = isFlotillaError(error, 'WrongOwner') ? error.details.hint : undefined;
@@ -63,24 +89,21 @@ export class VshardRequests {
     }
   }
 
-  #askGroup(kind: VshardRequestKind, request: VshardRequest, voters: readonly number[]): Promise<Uint8Array> {
-    const { peers, leaders } = this.#options;
-    const { group } = request;
-    return throughVoters(this.#options, { group, leader: leaders.leaderOf(group), voters }, (node) => {
-      if (node === peers.nodeId) return this.#answer(kind, request);
-      return peers.call(node, kind, request, { group });
-    });
+  async #propose(request: VshardRequest): Promise<Uint8Array> {
+    this.#admit(request);
+    return decodeSessionResult((await this.#options.groups.proposeToGroup(request.group, request.body)).result);
   }
 
-  async #answer(kind: VshardRequestKind, request: VshardRequest): Promise<Uint8Array> {
-    const { groups, traffic } = this.#options;
-    const { group, vshard, body } = request;
-    this.#checkOwner(request);
-    traffic.count(vshard);
-    if (kind === CALL_GROUP) return decodeSessionResult((await groups.proposeToGroup(group, body)).result);
-    await groups.readIndex(group);
+  async #query(request: VshardRequest, signal: AbortSignal, read: () => Promise<unknown>): Promise<Uint8Array> {
+    this.#admit(request);
+    await read();
     // The vShard may have left in the meantime.
-    return groups.query(group, body, () => this.#checkOwner(request));
+    return this.#options.groups.query(request.group, request.body, signal, () => this.#checkOwner(request));
+  }
+
+  #admit(request: VshardRequest): void {
+    this.#checkOwner(request);
+    this.#options.traffic.count(request.vshard);
   }
 
   /** @throws GroupNotFound, WrongOwner, InvalidConfig */

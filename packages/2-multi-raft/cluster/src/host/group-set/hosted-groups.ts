@@ -359,17 +359,26 @@ export class HostedGroups {
    *
    * @param check Runs right before the query, and may refuse it
    */
-  query(group: number, question: Uint8Array, check?: () => void): Uint8Array | Promise<Uint8Array> {
-    return this.inQueryTurn(group, (machine, context) => (check?.(), queryChecked(machine, question, context)));
+  query(
+    group: number,
+    question: Uint8Array,
+    signal: AbortSignal,
+    check?: () => void,
+  ): Uint8Array | Promise<Uint8Array> {
+    return this.inQueryTurn(group, signal, (machine, context) => (check?.(), queryChecked(machine, question, context)));
   }
 
   /** Calls `ask` with the application's machine between two batches. Call `readIndex` first. */
-  inQueryTurn<T>(group: number, ask: (machine: StateMachine, context: RunningQuery) => T | Promise<T>): T | Promise<T> {
+  inQueryTurn<T>(
+    group: number,
+    signal: AbortSignal,
+    ask: (machine: StateMachine, context: RunningQuery) => T | Promise<T>,
+  ): T | Promise<T> {
     const held = this.#held(group);
     const refusal = held.refusal();
     if (refusal !== undefined) throw refusal;
     const machine = innerOf(held.machine);
-    return held.turns.query((context) => ask(machine, context), machine.pinsQueries === true);
+    return held.turns.query((context) => ask(machine, context), machine.pinsQueries === true, signal);
   }
 
   /** Adds an observer. The returned function removes it. */

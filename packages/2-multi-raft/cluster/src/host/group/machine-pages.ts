@@ -12,7 +12,7 @@ export const ENTRY_VALUE_BYTES_MAX = 4_194_304;
 export const PAGE_ENTRIES_MAX = 1_000;
 /** A page ends with the entry that reaches this size. */
 const PAGE_BYTES = 1_048_576;
-/** A page also ends with the first entry after this time, since commands may be waiting for it (ms). */
+/** Commands may be waiting for a page, so it also ends this long after its first entry (ms). */
 const PAGE_MS = 50;
 
 /** A part of the answer of one group. */
@@ -46,7 +46,8 @@ async function fillPage(
   { vshards, after, signal }: QueryRange,
 ): Promise<QueryPage> {
   if (typeof machine.queryAll !== 'function') throw new TypeError('it has no method queryAll');
-  const endsAt = runtime.now() + PAGE_MS;
+  const beganAt = runtime.now();
+  let endsAt: number | undefined;
   const entries: QueryEntry[] = [];
   let [cursor, count, bytes] = [after, 0, 0];
   // The machine gets copies, since the checks and the next attempt need the originals.
@@ -58,7 +59,10 @@ async function fillPage(
     cursor = new Uint8Array(entry.key);
     if (entry.value !== undefined) entries.push({ key: new Uint8Array(cursor), value: new Uint8Array(entry.value) });
     bytes += cursor.length + (entry.value?.length ?? 0);
-    if (++count === PAGE_ENTRIES_MAX || bytes >= PAGE_BYTES || runtime.now() >= endsAt) return { entries, cursor };
+    const now = runtime.now();
+    // Each page pays for the search of its first entry again, so that takes half of its time at most.
+    endsAt ??= now + Math.max(PAGE_MS, now - beganAt);
+    if (++count === PAGE_ENTRIES_MAX || bytes >= PAGE_BYTES || now >= endsAt) return { entries, cursor };
   }
   return { entries, cursor: undefined };
 }

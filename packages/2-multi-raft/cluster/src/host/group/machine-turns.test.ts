@@ -1,6 +1,6 @@
 import { notReady } from '@flotilla/errors/internal';
 import { expect, test } from 'vitest';
-import { MachineTurns } from './machine-turns.js';
+import { innerOf, MachineTurns } from './machine-turns.js';
 
 /** Calls that end when the test says so. `running` names those that have begun and not ended. */
 function newCalls() {
@@ -17,8 +17,8 @@ function newCalls() {
     signals,
     work,
     running: settle,
-    query: (name: string, isPinned = false) =>
-      turns.query(({ signal }) => (signals.set(name, signal), work(name)), isPinned),
+    query: (name: string, isPinned = false, caller?: AbortSignal) =>
+      turns.query(({ signal }) => (signals.set(name, signal), work(name)), isPinned, caller),
     end: (name: string) => (ends.get(name)?.(), ends.delete(name), settle()),
   };
 }
@@ -58,4 +58,32 @@ test('64 queries run, 4,096 wait, and those that wait end with their replica', a
   expect(new Set((await Promise.allSettled(answers.slice(65))).map(({ status }) => status))).toEqual(
     new Set(['rejected']),
   );
+});
+
+test('a batch goes before queries that wait for a place among pinned ones', async () => {
+  const { turns, work, query, running, end } = newCalls();
+  for (let at = 0; at < 66; at++) void query(`${at}`, true);
+  void turns.alone(() => work('batch'));
+  expect((await running()).at(-1)).toBe('batch');
+  expect([(await end('0')).at(-1), (await end('batch')).at(-1)]).toEqual(['batch', '64']);
+});
+
+test('a query whose caller has given up is aborted, or does not begin', async () => {
+  const { turns, work, query, end, signals } = newCalls();
+  const caller = new AbortController();
+  const answers = Promise.allSettled([
+    query('running', false, caller.signal),
+    query('other'),
+    turns.alone(() => work('batch')),
+    query('waiting', false, caller.signal),
+  ]);
+  caller.abort();
+  expect(['running', 'other'].map((name) => signals.get(name)?.aborted)).toEqual([true, false]);
+  expect([await end('running'), await end('other'), await end('batch')]).toEqual([['other'], ['batch'], []]);
+  expect((await answers).at(-1)?.status).toBe('rejected');
+});
+
+test("an application's fields named inner and sessions do not make its machine a wrapper", () => {
+  const machine = { inner: new Map(), sessions: new Map() } as never;
+  expect(innerOf(machine)).toBe(machine);
 });

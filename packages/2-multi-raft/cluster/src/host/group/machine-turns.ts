@@ -1,4 +1,6 @@
 import { type FlotillaError, notReady, overloaded } from '@flotilla/errors/internal';
+import { onAbort } from '@flotilla/runtime';
+import type { SessionLayer } from '../session/session-layer.js';
 import type { RunningQuery, StateMachine } from '../state-machine.js';
 
 /** Queries that one machine answers at a time. */
@@ -12,6 +14,8 @@ interface Waiter {
   cancel(error: FlotillaError): void;
 }
 
+type Ask<T> = (context: RunningQuery) => T | PromiseLike<T>;
+
 const turnsByMachine = new WeakMap<object, MachineTurns>();
 
 /** The turns belong to the machine and not to its replica, since a call may outlast a replica that stops. */
@@ -22,9 +26,13 @@ export function turnsOf(machine: StateMachine): MachineTurns {
   return turns;
 }
 
-/** A node with a single group has only one state machine, which may get a new wrapper. */
+/**
+ * The application's machine within the wrapper for sessions. It checks members and not the class, because the wrapper
+ * may come from another copy of this package.
+ */
 export function innerOf(machine: StateMachine): StateMachine {
-  return 'inner' in machine && 'sessions' in machine ? (machine.inner as StateMachine) : machine;
+  const { inner, sessions } = machine as Partial<SessionLayer>;
+  return typeof sessions?.all === 'function' && inner !== undefined ? inner : machine;
 }
 
 export function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
@@ -38,11 +46,10 @@ export function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T
  */
 export class MachineTurns {
   readonly #waiting: Waiter[] = [];
-  readonly #queries = new Set<Promise<unknown>>();
+  readonly #queries = new Map<Promise<unknown>, AbortController>();
   /** The running queries that have not pinned their state. */
   #readers = 0;
   #isTaken = false;
-  #ending: AbortController | undefined;
 
   /** Whether work that must run alone could begin now. */
   get isFree(): boolean {
@@ -82,7 +89,7 @@ export class MachineTurns {
     return this.alone(async () => {
       // Those that were waiting have started since.
       this.#abortQueries();
-      if (this.#queries.size > 0) await Promise.allSettled(this.#queries);
+      if (this.#queries.size > 0) await Promise.allSettled(this.#queries.keys());
       return await work();
     });
   }
@@ -91,13 +98,14 @@ export class MachineTurns {
    * Runs a query between two batches.
    *
    * @param isPinned Whether the next batch may begin before the answer
+   * @param signal Aborts when the caller has given up
    */
-  query<T>(ask: (context: RunningQuery) => T | PromiseLike<T>, isPinned: boolean): T | Promise<T> {
-    if (this.#waiting.length === 0 && this.#mayStartQuery) return this.#startQuery(ask, isPinned);
+  query<T>(ask: Ask<T>, isPinned: boolean, signal?: AbortSignal): T | Promise<T> {
+    if (this.#waiting.length === 0 && this.#mayStartQuery) return this.#startQuery(ask, isPinned, signal);
     if (this.#waiting.length >= QUERIES_WAITING_MAX) throw overloaded('queries that wait', QUERIES_WAITING_MAX);
     return new Promise((resolve, cancel) => {
       // The inner promise takes a throw.
-      const start = (): void => resolve(new Promise<T>((begin) => begin(this.#startQuery(ask, isPinned))));
+      const start = (): void => resolve(new Promise<T>((begin) => begin(this.#startQuery(ask, isPinned, signal))));
       this.#waiting.push({ isQuery: true, start, cancel });
     });
   }
@@ -106,23 +114,30 @@ export class MachineTurns {
     return !this.#isTaken && this.#queries.size < QUERIES_RUNNING_MAX;
   }
 
-  #startQuery<T>(ask: (context: RunningQuery) => T | PromiseLike<T>, isPinned: boolean): T | Promise<T> {
-    const answer = ask({ signal: (this.#ending ??= new AbortController()).signal });
+  #startQuery<T>(ask: Ask<T>, isPinned: boolean, signal: AbortSignal | undefined): T | Promise<T> {
+    signal?.throwIfAborted();
+    const end = new AbortController();
+    const answer = ask({ signal: end.signal });
     if (!isThenable(answer)) return answer;
     if (!isPinned) this.#readers++;
+    const unwatch = signal && onAbort(signal, () => end.abort(signal.reason));
     const running: Promise<T> = Promise.resolve(answer).finally(() => {
+      unwatch?.();
       this.#queries.delete(running);
       if (!isPinned) this.#readers--;
       this.#startNext();
     });
-    this.#queries.add(running);
+    this.#queries.set(running, end);
     return running;
   }
 
   #startNext(): void {
-    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      if (next.isQuery ? !this.#mayStartQuery : this.#isTaken || this.#readers > 0) return;
-      this.#waiting.shift();
+    while (!this.#isTaken) {
+      // Queries that only wait for a place among pinned ones hold up no other work.
+      const at = this.#mayStartQuery ? 0 : this.#waiting.findIndex(({ isQuery }) => !isQuery);
+      const next = this.#waiting[at];
+      if (next === undefined || (!next.isQuery && this.#readers > 0)) return;
+      this.#waiting.splice(at, 1);
       this.#isTaken = !next.isQuery;
       next.start();
     }
@@ -135,7 +150,6 @@ export class MachineTurns {
   }
 
   #abortQueries(): void {
-    this.#ending?.abort(notReady('the state is being replaced or closed'));
-    this.#ending = undefined;
+    for (const end of this.#queries.values()) end.abort(notReady('the state is being replaced or closed'));
   }
 }

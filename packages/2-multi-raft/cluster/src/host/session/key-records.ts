@@ -1,11 +1,11 @@
 import { blob, type Codec, list, optional, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
-import type { KeyedCommand } from './keyed-command.js';
+import { type KeyedCommand, SCOPE_BYTES_MAX } from './keyed-command.js';
 
 /** A leader logs a tick at most this often (ms). */
 export const TICK_MS = 30_000;
 /** The first tick may follow a record at once, and 20 more take ten minutes. One is spare. */
 const LIFETIME_TICKS = 22;
-/** The memory of a record beside its key and its result, in bytes; an estimate. */
+/** The memory of a record beside its keys and its result, in bytes; an estimate. */
 const RECORD_BYTES = 160;
 /** A leader refuses new keys once the records of its group take this many bytes. Each checkpoint writes them all. */
 export const RECORDS_BYTES_MAX: number = 32 * 1_048_576;
@@ -34,7 +34,7 @@ export const PINNED_RECORDS: Codec<PinnedRecords> = /* @__PURE__ */ (() =>
     records: list(
       struct<KeyRecord>({
         vshard: varint,
-        scope: u32,
+        scope: utf8(2 * SCOPE_BYTES_MAX),
         key: utf8(255),
         checksum: u32,
         endTick: varint,
@@ -112,6 +112,6 @@ export class KeyRecords {
   }
 }
 
-function bytesOf({ key, result }: KeyRecord): number {
-  return RECORD_BYTES + key.length + (result?.length ?? 0);
+function bytesOf({ scope, key, result }: KeyRecord): number {
+  return RECORD_BYTES + scope.length + key.length + (result?.length ?? 0);
 }

@@ -1,12 +1,14 @@
 // A command with an idempotency key. It needs no session, since its key makes each attempt safe to repeat.
-import { type Codec, encode, prefixed, rest, struct, u8, u32, utf8, varint } from '@flotilla/bytes/internal';
-import { check, incompatibleVersion, type KnownOptions } from '@flotilla/errors/internal';
+import { type Codec, encode, prefixed, rest, struct, u8, utf8, varint } from '@flotilla/bytes/internal';
+import { check, type KnownOptions } from '@flotilla/errors/internal';
 import type { CallOptions, Retries } from './retries.js';
 
 /** First byte in the log. It shares its numbers with the forms of wire's session envelope, which cannot decode it. */
 export const KEYED_COMMAND = 133;
 /** The cluster level at which all members can apply it. */
 export const KEYS_LEVEL = 12;
+/** The longest key that may select the group of a keyed command. */
+export const SCOPE_BYTES_MAX = 4_096;
 /** A group remembers a key for ten minutes. A call that went on for longer might be applied twice (ms). */
 const CALL_MS_MAX = 540_000;
 
@@ -23,8 +25,8 @@ export const CALL_OPTIONS: KnownOptions = { call: 'call', names: ['signal', 'tim
 
 export interface KeyedCommand {
   readonly vshard: number;
-  /** The checksum of the key that has selected the group. Each such key has idempotency keys of its own. */
-  readonly scope: number;
+  /** The key that has selected the group, in hexadecimal digits. Each such key has idempotency keys of its own. */
+  readonly scope: string;
   readonly key: string;
   readonly command: Uint8Array;
 }
@@ -33,7 +35,7 @@ export const KEYED: Codec<KeyedCommand> = /* @__PURE__ */ prefixed(
   u8,
   KEYED_COMMAND,
   'not a keyed command',
-  struct({ vshard: varint, scope: u32, key: utf8(255), command: rest }),
+  struct({ vshard: varint, scope: utf8(2 * SCOPE_BYTES_MAX), key: utf8(255), command: rest }),
 );
 
 /** Sends a keyed command until it is answered. @param send Makes one attempt */
@@ -50,10 +52,4 @@ export function callWithKey(
   const envelope = encode(KEYED, keyed);
   const limited = timeoutMs === undefined ? options : { ...options, timeoutMs: Math.min(timeoutMs, CALL_MS_MAX) };
   return retries.run('call', limited, (attempts) => attempts.track(() => send(envelope)));
-}
-
-/** @throws {FlotillaError} IncompatibleVersion if a member is at this level, and would stop at a keyed command */
-export function checkKeysLevel(level: number): void {
-  if (level < KEYS_LEVEL)
-    throw incompatibleVersion(`${KEYS_LEVEL}`, `${level}`, 'idempotencyKey needs release 0.12 on all members');
 }

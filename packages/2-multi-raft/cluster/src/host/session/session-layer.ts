@@ -4,7 +4,7 @@ import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire/internal';
 import { applyAtOnce, applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
 import type { Erasable } from '../erasable.js';
-import { isThenable } from '../group/machine-turns.js';
+import { innerOf, isThenable } from '../group/machine-turns.js';
 import type { RunningAhead } from '../running-ahead.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
@@ -379,7 +379,6 @@ export function resultKnownTo({ sessions }: SessionLayer, request: SessionComman
   return knownResultOf(sessions as SessionTable, request);
 }
 
-/** Checks members and not the class, because the machine may come from another copy of this package. */
 export function hasSessions(machine: StateMachine): machine is SessionLayer {
-  return 'inner' in machine && typeof (machine as Partial<SessionLayer>).sessions?.all === 'function';
+  return innerOf(machine) !== machine;
 }

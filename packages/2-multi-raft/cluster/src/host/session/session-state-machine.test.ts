@@ -14,7 +14,7 @@ import { afterRecords } from './stored-records.js';
 
 const MIB = 1_048_576;
 const keyed = (key: string, text = 'add', vshard = 1) =>
-  encode(KEYED, { vshard, scope: 0, key, command: utf8Encode(text) });
+  encode(KEYED, { vshard, scope: '', key, command: utf8Encode(text) });
 const FORK = encodeSplitCommand({ kind: 'fork', split: { child: 9, vshards: [2] } });
 const pinned = (text: string) => ({ read: () => afterRecords(undefined, [utf8Encode(text)]), release() {} });
 
@@ -136,8 +136,8 @@ test('the bytes of a keyed command and of its record stay as they are', async ()
   await group.apply(keyed('a'));
   expect([toHex(keyed('a')), toHex(await group.snapshot)]).toMatchInlineSnapshot(`
     [
-      "8501000000000161616464",
-      "666c7305120000000001010000000001616e0a4e8b1601020031666c730101000000000000000000000031",
+      "8501000161616464",
+      "666c73050f0000000001010001616e0a4e8b1601020031666c730101000000000000000000000031",
     ]
   `);
 });

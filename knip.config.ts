@@ -60,7 +60,7 @@ const config: KnipConfig = {
   workspaces: {
     '.': {
       entry: [
-        'tools/build/{build,bundle,sandbox-globals}.mjs',
+        'tools/build/{block-folder-browser,build,bundle,sandbox-globals}.mjs',
         'tools/ci/{run,run-nightly-share}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',

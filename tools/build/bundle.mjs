@@ -5,9 +5,11 @@
 // dist/chunks            what they share, so that each class exists once
 import { deepEqual } from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { rolldown } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { build } from 'tsup';
+import { dropRepeatedDefinitions } from './dispose-symbols.mjs';
 import { licences } from './inline.mjs';
 import { replaceImportByRequire } from './require-for-import.mjs';
 
@@ -45,6 +47,25 @@ const engineByCondition = {
       sideEffects: false,
     })),
 };
+/**
+ * Browsers never run the WebAssembly for checksums. It gets a file of its own, which the field `browser` of the root
+ * package.json replaces in a page's bundle.
+ */
+const BLOCK_FOLDERS = {
+  'chunks/block-folder': 'packages/1-basics/bytes/src/block-folder.ts',
+  'chunks/block-folder-browser': 'tools/build/block-folder-browser.mjs',
+};
+const separateBlockFolder = {
+  name: 'separate-block-folder',
+  setup({ onResolve }) {
+    // The built package has joined that module with the others.
+    onResolve({ filter: /^@flotilla\/bytes(\/|$)/ }, ({ path }) => {
+      const name = path.split('/').slice(2).at(-1) ?? 'index';
+      return { path: resolve(`packages/1-basics/bytes/src/${name}.ts`), sideEffects: false };
+    });
+    onResolve({ filter: /^\.\/block-folder\.js$/ }, ({ path }) => ({ path, external: true, sideEffects: false }));
+  },
+};
 const shared = {
   target: 'es2024', // Browsers run this code too, and some cannot parse `using`.
   splitting: true,
@@ -62,9 +83,10 @@ await Promise.all([
   build({
     ...shared,
     format: 'esm',
-    entry: { ...entries('.js'), ...ENGINE_LOADERS, 'bin/flotilla': 'apps/server/bin/flotilla.js' },
+    entry: { ...entries('.js'), ...ENGINE_LOADERS, ...BLOCK_FOLDERS, 'bin/flotilla': 'apps/server/bin/flotilla.js' },
+    esbuildPlugins: [...shared.esbuildPlugins, separateBlockFolder],
     noExternal: [OWN_PACKAGES],
-  }),
+  }).then(() => dropRepeatedDefinitions('dist')),
   build({
     ...shared,
     format: 'cjs',

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { glob, readFile, writeFile } from 'node:fs/promises';
 
 /**
  * An esbuild plugin that defines `Symbol.dispose` and `Symbol.asyncDispose` where they are missing, as in WebKit. A
@@ -21,3 +21,12 @@ export const disposeSymbols = {
     });
   },
 };
+
+/** A bundler keeps or drops a file as a whole, so a file that joins many modules needs each definition only once. */
+export async function dropRepeatedDefinitions(folder) {
+  for await (const path of glob(`${folder}/**/*.js`)) {
+    const seen = new Set();
+    const once = (line) => (seen.has(line) ? '' : (seen.add(line), line));
+    await writeFile(path, (await readFile(path, 'utf8')).replaceAll(/^Symbol\.(?:asyncD|d)ispose \?\?= .*\n/gm, once));
+  }
+}

@@ -1,5 +1,4 @@
-import { ByteWriter } from './byte-writer.js';
-import { utf8Encode } from './text.js';
+// It imports nothing, since the package flotilla keeps it in a file of its own.
 
 export const BLOCK_BYTES = 16;
 
@@ -74,15 +73,13 @@ function section(id: number, content: readonly number[]): number[] {
 }
 
 function name(text: string): number[] {
-  return sized([...utf8Encode(text)]);
+  return sized(Array.from(text, (letter) => letter.charCodeAt(0)));
 }
 
 function sized(content: readonly number[]): number[] {
   return [...varint(content.length), ...content];
 }
 
-function varint(value: number): Uint8Array {
-  const writer = new ByteWriter();
-  writer.varint(value);
-  return writer.take();
+function varint(value: number): number[] {
+  return value < 128 ? [value] : [(value % 128) + 128, ...varint(value >>> 7)];
 }

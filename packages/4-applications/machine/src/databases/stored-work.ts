@@ -18,7 +18,7 @@ import { deleteKeys, lacksKeysFor, writeKeys } from '../instance/stored-instance
  * That of a tenant which has stored none. Its id need not tell a tenant from an earlier one with its key, since each of
  * its entries also names the version of its file.
  */
-export const FIRST_HEAD: Head = { ...NO_HEAD, id: 1, version: 1 };
+export const FIRST_HEAD: Head = /* @__PURE__ */ (() => ({ ...NO_HEAD, id: 1, version: 1 }))();
 
 export function isTenantAt(store: KvStore, key: string): boolean {
   return store.latest(key)?.value[0] === TENANT_HEAD_FORMAT;

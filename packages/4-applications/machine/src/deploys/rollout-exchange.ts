@@ -37,8 +37,8 @@ const EXCHANGE: RequestKind<Heard, Heard> = /* @__PURE__ */ (() => ({
   answer: HEARD,
 }))();
 const ASK_MS = 1_000;
-const STORED_KEY = keyspacePrefix(DIRECTORY_KEYSPACE) + ROLLOUT_KEY;
-const DIRECTORY_GROUP = groupOfKeyspace(DIRECTORY_KEYSPACE) as number;
+const STORED_KEY = /* @__PURE__ */ (() => keyspacePrefix(DIRECTORY_KEYSPACE) + ROLLOUT_KEY)();
+const DIRECTORY_GROUP = /* @__PURE__ */ groupOfKeyspace(DIRECTORY_KEYSPACE) as number;
 
 /**
  * Keeps a member's record of the rollout current. The members with a replica of the record's group read it from their

@@ -124,6 +124,19 @@ describe('a snapshot of a machine on disk', () => {
     expect(world.snapshotFiles).toEqual([]);
   });
 
+  test('whose stream stalls is abandoned, and the next one reaches the replica', async () => {
+    const world = await Members.started();
+    await world.leaveBehind();
+    const disk = world.disk(1);
+    disk.before = (step) => step === 'read' && forever();
+    await world.start(3);
+    await world.virtual.advance(10_000);
+    expect(disk.machine().snapshots).toBe(1);
+    disk.before = () => undefined;
+    await world.virtual.advance(310_000);
+    await world.caughtUp(3);
+  });
+
   test('reaches a new member however short the log is', async () => {
     const world = await Members.started(() => ({ snapshotting: {} }));
     await world.start(4, { members: membersOf(1, 4), join: true });

@@ -127,6 +127,41 @@ test('a snapshot that throws fails the point, and stops no replica', async () =>
   expect(cluster.all.flatMap(({ node }) => node.groupStatuses()).filter(({ stopped }) => stopped)).toEqual([]);
 });
 
+test.each(['read', 'checkpoint'])('a %s that hangs fails only its own point, and leaves no file open', async (hung) => {
+  const cluster = await new MachineCluster(true).begin();
+  await cluster.settle(cluster.write(cluster.node('a'), 'first'));
+  const hang = Promise.withResolvers<void>();
+  for (const { machineDisk } of cluster.all) machineDisk.before = (step) => step === hung && hang.promise;
+  expect(await cluster.settle(cluster.writer!.backups.takePoint(signal), 1_200_000)).toMatchObject({
+    failure: 'cluster',
+  });
+  await cluster.until(() => cluster.all.every(({ spools }) => spools.size === 0));
+  for (const { machineDisk } of cluster.all) machineDisk.before = () => undefined;
+  // Calls of a machine never overlap, so the next checkpoint needs the end of this one.
+  if (hung === 'checkpoint') hang.resolve();
+  await cluster.settle(cluster.write(cluster.node('a'), 'second'));
+  for (const group of cluster.dataGroups()) await cluster.settle(cluster.leader(group)!.node.snapshotNow(group));
+  await cluster.until(() => cluster.writer !== undefined, 600_000);
+  expect(await cluster.takePoint()).toMatchObject(STORED);
+  expect((await cluster.storedKeys()).at(-1)?.toSorted()).toEqual(['first', 'second']);
+  expect(cluster.all.flatMap(({ node }) => node.groupStatuses()).filter(({ stopped }) => stopped)).toEqual([]);
+});
+
+test.each([
+  ['read', 10_000],
+  ['checkpoint', 70_000],
+])('a member stops although a %s of a backup hangs', async (hung, limitMs) => {
+  const cluster = await new MachineCluster(true).begin();
+  await cluster.settle(cluster.write(cluster.node('a'), 'first'));
+  const hanging = Promise.withResolvers<Member>();
+  for (const member of cluster.all)
+    member.machineDisk.before = (step) => step === hung && new Promise(() => hanging.resolve(member));
+  void cluster.writer!.backups.takePoint(signal);
+  const member = await cluster.settle(hanging.promise);
+  await cluster.settle(member.node.stop(), limitMs);
+  await cluster.until(() => member.spools.size === 0);
+});
+
 test('a run reads only the groups that have changed, and stores only their changed chunks', async () => {
   const cluster = await new MachineCluster(true).begin();
   const large = Array.from(cluster.clock.randomBytes(600_000), (byte) => byte.toString(36)).join('');

@@ -1,11 +1,13 @@
 import { notReady } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
+import { abortable } from '../host/async/waits.js';
 import { groupNotFound, nodeStops } from '../host/errors.js';
 import type { Group } from '../host/group/group.js';
 import { isOnDisk, pinChecked } from '../host/group/machine-checks.js';
 import { appliedMark } from '../host/snapshot/applied-mark.js';
 import { paced } from '../host/snapshot/background-pace.js';
 import type { Snapshots } from '../host/snapshot/snapshots.js';
+import { unlessStalled } from '../host/snapshot/stalled-stream.js';
 import { canFork } from '../host/split/group-splits.js';
 import type { ClusterNode } from './cluster-node.js';
 
@@ -25,8 +27,10 @@ type StateReader = (chunks: AsyncIterable<Uint8Array>) => Promise<void>;
 export class ReservedReplica {
   readonly #group: Group;
   readonly #snapshots: Snapshots;
+  /** Aborts when the reservation ends, or the node stops. */
   readonly #signal: AbortSignal;
-  #copying: Promise<unknown> | undefined;
+  /** Resolves when the pinned state is released. */
+  #released: Promise<unknown> | undefined;
 
   private constructor(group: Group, snapshots: Snapshots, signal: AbortSignal) {
     this.#group = group;
@@ -46,10 +50,12 @@ export class ReservedReplica {
     if (group === undefined) throw groupNotFound(id);
     if (stopping.aborted) throw nodeStops();
     signal.throwIfAborted();
-    const replica = new ReservedReplica(group, snapshots, signal);
+    const reservation = new AbortController();
+    const replica = new ReservedReplica(group, snapshots, reservation.signal);
     const [reserved, ended] = [Promise.withResolvers<ReservedReplica>(), Promise.withResolvers<void>()];
     function end(reason: unknown): void {
       for (const unwatch of watches) unwatch();
+      reservation.abort(reason);
       reserved.reject(reason);
       ended.resolve();
     }
@@ -57,7 +63,7 @@ export class ReservedReplica {
     void snapshots.files.exclusive.run(id, async () => {
       reserved.resolve(replica);
       await ended.promise;
-      await replica.#copying;
+      await replica.#released;
     });
     return await reserved.promise;
   }
@@ -72,14 +78,16 @@ export class ReservedReplica {
 
   /**
    * Pins the state before any further command is applied, and releases it when `read` has ended. Call it once. An error
-   * of the machine's `snapshot` only rejects.
+   * of the machine's `snapshot` only rejects. So does the end of the reservation, even if the machine hangs.
    *
    * @param index Rejects with NotReady if the state is at another one
    */
-  copy(index: number, read: StateReader): Promise<void> {
-    const copied = this.#copy(index, read);
-    this.#copying = copied.catch(() => undefined);
-    return copied;
+  async copy(index: number, read: StateReader): Promise<void> {
+    try {
+      await abortable(this.#signal, () => this.#copy(index, read));
+    } finally {
+      await this.#released;
+    }
   }
 
   async #copy(index: number, read: StateReader): Promise<void> {
@@ -106,15 +114,21 @@ export class ReservedReplica {
     }
   }
 
-  async #pinAndRead(index: number, wanted: number, read: StateReader): Promise<void> {
+  #pinAndRead(index: number, wanted: number, read: StateReader): Promise<void> {
+    const reading = this.#read(index, wanted, read);
+    this.#released = reading.catch(() => undefined);
+    return reading;
+  }
+
+  async #read(index: number, wanted: number, read: StateReader): Promise<void> {
     const { id, machine } = this.#group;
     this.#checkUsable();
     if (index !== wanted) throw notReady(`group ${id} has applied further entries before its state was pinned`);
     const checked = pinChecked(machine, () => undefined);
-    const { room, files } = this.#snapshots;
+    const { room, files, context } = this.#snapshots;
     const pinned = room.limited(id, paced(checked, files.paces.background));
     try {
-      await read(this.#whileUsable(pinned.read()));
+      await read(this.#whileUsable(unlessStalled(context.runtime, this.#signal, pinned.read())));
     } finally {
       pinned.release();
     }
@@ -131,7 +145,7 @@ export class ReservedReplica {
 
   #checkUsable(): void {
     this.#signal.throwIfAborted();
-    const refusal = this.#snapshots.context.signal.aborted ? nodeStops() : this.#group.refusal();
+    const refusal = this.#group.refusal();
     if (refusal !== undefined) throw refusal;
   }
 }

@@ -1,5 +1,9 @@
-import { onAbort } from '@flotilla/runtime';
+import { notReady } from '@flotilla/errors/internal';
+import { onAbort, type Runtime, withDeadline } from '@flotilla/runtime';
 import { abortedByCaller } from '../errors.js';
+
+/** How long a node waits for a call of a state machine that it can do without, in ms. */
+const WAIT_MS = 5_000;
 
 /** Options for `waitUntil`. */
 export interface WaitUntilOptions<T> {
@@ -67,6 +71,15 @@ export function abortable<T>(signal: AbortSignal, work: () => Promise<T>): Promi
     const unwatch = onAbort(signal, () => reject(signal.reason));
     void working.then(resolve, reject).finally(unwatch);
   });
+}
+
+/** Waits for something that may never come, and that the caller can do without. Never rejects. */
+export async function atMost(
+  runtime: Runtime,
+  wait: (signal: AbortSignal) => Promise<unknown>,
+  ms: number = WAIT_MS,
+): Promise<void> {
+  await withDeadline(runtime, { ms, expired: () => notReady('the wait has ended') }, wait).catch(() => undefined);
 }
 
 /** Closes all parts, then throws the first error. */

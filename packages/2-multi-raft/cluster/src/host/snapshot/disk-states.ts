@@ -1,8 +1,9 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { invalidConfig, isBytes, isFlotillaError, notReady, shown } from '@flotilla/errors/internal';
-import { delay, withDeadline } from '@flotilla/runtime';
+import { delay } from '@flotilla/runtime';
 import type { MachineFolders, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
+import { atMost } from '../async/waits.js';
 import type { Group } from '../group/group.js';
 import { type DiskMachine, isOnDisk } from '../group/machine-checks.js';
 import { turnsOf } from '../group/machine-turns.js';
@@ -14,8 +15,6 @@ import type { SnapshotContext } from './snapshot-files.js';
 
 /** Pause before an installation is repeated on a full disk, in ms. */
 const FULL_DISK_PAUSE_MS = 2_000;
-/** How long a checkpoint waits for the leader's log to be applied, and `close` for a call that has not ended, in ms. */
-const WAIT_MS = 5_000;
 
 /**
  * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on
@@ -146,7 +145,7 @@ export class DiskStates {
       let mark: SnapshotMark;
       try {
         if (pause !== undefined && pause.lastIndex > group.appliedIndex)
-          await this.#atMost((signal) => group.watermark.wait(pause.lastIndex, signal));
+          await atMost(this.#context.runtime, (signal) => group.watermark.wait(pause.lastIndex, signal));
         mark = await group.turns.alone(() => pauseDelivery(group));
         await this.#storeRunning(group, mark);
       } finally {
@@ -157,12 +156,6 @@ export class DiskStates {
       await withState?.(mark);
       return mark;
     });
-  }
-
-  /** Waits for something that may never come, and that the caller can do without. */
-  async #atMost(wait: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    const deadline = { ms: WAIT_MS, expired: () => notReady('the wait has ended') };
-    await withDeadline(this.#context.runtime, deadline, wait).catch(() => undefined);
   }
 
   async #storeRunning(group: Group, mark: SnapshotMark): Promise<void> {
@@ -275,7 +268,7 @@ export class DiskStates {
     const machine = this.#open.get(group);
     this.#open.delete(group);
     if (machine === undefined) return;
-    await this.#atMost(() => turnsOf(machine).ending(() => Promise.resolve()));
+    await atMost(this.#context.runtime, () => turnsOf(machine).ending(() => Promise.resolve()));
     try {
       await machine.close();
     } catch {

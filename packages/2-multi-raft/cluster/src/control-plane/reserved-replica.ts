@@ -8,7 +8,7 @@ import { appliedMark } from '../host/snapshot/applied-mark.js';
 import { paced } from '../host/snapshot/background-pace.js';
 import type { Snapshots } from '../host/snapshot/snapshots.js';
 import { unlessStalled } from '../host/snapshot/stalled-stream.js';
-import { canFork } from '../host/split/group-splits.js';
+import { knowsSplits } from '../host/split/group-splits.js';
 import type { ClusterNode } from './cluster-node.js';
 
 /** The applied entry of a replica. Replicas at the same position have the same state. */
@@ -73,7 +73,7 @@ export class ReservedReplica {
     this.#checkUsable();
     const { machine, incarnation } = this.#group;
     const { index, term } = appliedMark(this.#group);
-    return { incarnation, term, index, splits: canFork(machine) ? machine.splits.splits.length : 0 };
+    return { incarnation, term, index, splits: knowsSplits(machine) ? machine.splits.splits.length : 0 };
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Split } from '@flotilla/routing';
+import type { RecoveredGroup } from '@flotilla/storage';
 import type { RunningAhead } from './running-ahead.js';
 import type { Erasable } from './erasable.js';
 
@@ -125,6 +126,8 @@ export interface StateMachine {
    * commands up to one heartbeat later, many at a time, which saves work on both sides. Optional.
    */
   readonly mayLag?: boolean;
+  /** Throws if it could not replay this log. A start then fails before it has restored any group. @internal */
+  checkReplay?(found: RecoveredGroup): void;
   /** True from a `fork` until the child has its state. Followers then hear of each commit at once. @internal */
   readonly isSplitting?: boolean;
   /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */

@@ -71,31 +71,30 @@ export interface DeployedRelease extends Release {
   readonly hasKeptName?: boolean;
 }
 
-const texts = list(utf8());
-export const DEPLOYED_RELEASE: Codec<DeployedRelease> = struct<
-  Omit<DeployedRelease, 'formerIds' | 'digest' | 'name' | 'files' | 'hasKeptName'>
->({
-  id: varint,
-  deploy: varint,
-  firstDeploy: varint,
-  reverted: texts,
-  schema: u32,
-  migrations: list(
-    struct<Omit<MigrationScript, 'lacksHeader'>>({
-      id: utf8(),
-      otherIds: texts,
-      name: utf8(),
-      hasBareMark: flag,
-      reverts: texts,
-      schemaChanges: texts,
-      tables: texts,
-      label: utf8(),
-      text: utf8(),
-    }),
-  ),
-  functions: list(struct<FunctionOutline>({ name: utf8(), parameters: varint, words: texts })),
-  code: trailing(varint),
-});
+const texts = /* @__PURE__ */ list(/* @__PURE__ */ utf8());
+export const DEPLOYED_RELEASE: Codec<DeployedRelease> = /* @__PURE__ */ (() =>
+  struct<Omit<DeployedRelease, 'formerIds' | 'digest' | 'name' | 'files' | 'hasKeptName'>>({
+    id: varint,
+    deploy: varint,
+    firstDeploy: varint,
+    reverted: texts,
+    schema: u32,
+    migrations: list(
+      struct<Omit<MigrationScript, 'lacksHeader'>>({
+        id: utf8(),
+        otherIds: texts,
+        name: utf8(),
+        hasBareMark: flag,
+        reverts: texts,
+        schemaChanges: texts,
+        tables: texts,
+        label: utf8(),
+        text: utf8(),
+      }),
+    ),
+    functions: list(struct<FunctionOutline>({ name: utf8(), parameters: varint, words: texts })),
+    code: trailing(varint),
+  }))();
 
 /**
  * Calls go to the newer of two releases. Every member must rank them alike, or two leaders

@@ -1,6 +1,6 @@
 import { lineageOf, offspringOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing/internal';
 import { applyAtOnce } from '../../host/group/machine-checks.js';
-import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
+import { knowsSplits, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import type { LogPosition } from '../metadata/apply-metadata.js';
@@ -35,7 +35,7 @@ export class RecoveredSplits {
   finish(group: number, machine: StateMachine, position: LogPosition): void {
     this.#forks.get(group)?.release();
     this.#forks.delete(group);
-    if (!canFork(machine)) return;
+    if (!knowsSplits(machine)) return;
     this.#takeFork(machine, position);
     for (const split of machine.splits.splits) {
       if (this.#routing.groups.has(split.child)) continue;

@@ -3,7 +3,7 @@ import { type Entry, EntryType } from '@flotilla/raft-core';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { Group } from '../../host/group/group.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import { canFork } from '../../host/split/group-splits.js';
+import { knowsSplits } from '../../host/split/group-splits.js';
 import { decodeSplitCommand } from '../../host/split/split-command.js';
 import { IDS } from '../metadata/cluster-change.js';
 
@@ -73,7 +73,7 @@ function surveyed(group: Group): SurveyedReplica {
 
 function releasedChildren(group: Group): number[] {
   const { machine } = group;
-  if (!canFork(machine)) return [];
+  if (!knowsSplits(machine)) return [];
   const released = machine.splits.splits.map(({ child }) => child).filter((id) => id !== machine.heldFork?.child);
   for (const commands of unappliedCommands(group)) {
     for (const { data } of commands) {

@@ -3,7 +3,7 @@ import { type GroupPlacement, parentOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import { type FirstSnapshots, isEmpty } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
-import { canFork } from '../../host/split/group-splits.js';
+import { knowsSplits } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { ForkedState } from '../../host/state-machine.js';
 import type { ControlContext } from '../control/control-context.js';
@@ -92,7 +92,7 @@ export class SplitDriver {
     const { groups } = this.#options;
     const { parent, child } = split;
     const group = groups.set.get(parent);
-    if (group?.isLeader !== true || !canFork(group.machine)) return;
+    if (group?.isLeader !== true || !knowsSplits(group.machine)) return;
     if (!group.machine.splits.hasChild(child)) {
       this.#attempt(pass, 'fork', parent, () =>
         groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'fork', split })),
@@ -119,7 +119,7 @@ export class SplitDriver {
     if (replica !== undefined && !isEmpty(replica)) return undefined;
     if (repairOf(state, child) !== undefined) return undefined;
     const source = groups.set.get(parent);
-    const fork = source !== undefined && canFork(source.machine) ? source.machine.heldFork : undefined;
+    const fork = source !== undefined && knowsSplits(source.machine) ? source.machine.heldFork : undefined;
     // After the split, the voters in the routing may differ from the founders.
     const isPending = state.splits.some((split) => split.child === child);
     if (isPending && fork?.child === child) return () => this.#found(parent, placement, fork.pin());

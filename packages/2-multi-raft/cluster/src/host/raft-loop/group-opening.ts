@@ -9,8 +9,8 @@ import type { Snapshots } from '../snapshot/snapshots.js';
  * Recovers log and snapshots, restores the state machines, and opens the groups. A group whose stored state is damaged
  * is opened as stopped, and the others run.
  *
- * @throws StorageFailed, StorageCorrupt or IncompatibleVersion if the whole log or store cannot be read; Shutdown as
- * soon as the loop stops, after which nothing is written or opened
+ * @throws StorageFailed, StorageCorrupt or IncompatibleVersion if the whole log or store cannot be read; InvalidConfig
+ * if a machine does not fit its log; Shutdown as soon as the loop stops, after which nothing is written or opened
  */
 export async function openGroups(
   specs: readonly GroupSpec[],
@@ -24,16 +24,24 @@ export async function openGroups(
   for (const group of await abortable(signal, () => log.recover())) found.set(group.group, group);
   checkLog(found, expected);
   await abortable(signal, () => files.load());
+  const withFolder = (await context.machineFolders?.list()) ?? [];
+  const unrestored = specs
+    .toSorted((a, b) => a.group - b.group)
+    .map((spec) => {
+      const [machine, stored] = [groups.newStateMachine(spec.group), found.get(spec.group)];
+      // A replica that is on disk already cannot return to its former machine, so a peer must rebuild it.
+      if (stored !== undefined && !withFolder.includes(spec.group)) machine.checkReplay?.(stored);
+      return [spec, machine, stored] as const;
+    });
   const replicas: RestoredReplica[] = [];
-  for (const spec of specs.toSorted((a, b) => a.group - b.group)) {
-    replicas.push(await restoreReplica(snapshots, spec, found.get(spec.group), files.newest.get(spec.group)));
+  for (const [spec, machine, stored] of unrestored) {
+    replicas.push(await restoreReplica(snapshots, spec, machine, stored, files.newest.get(spec.group)));
   }
   // The removal of an unlisted group was interrupted, and is finished now.
   const listed = new Set(specs.map((spec) => spec.group));
   const writes = [...found.values()]
     .filter(({ group }) => !listed.has(group))
     .flatMap((each): GroupWrite[] => groups.keptVotes?.recovered(each) ?? [{ group: each.group, removed: true }]);
-  const withFolder = (await context.machineFolders?.list()) ?? [];
   const leftovers = new Set([...writes.map(({ group }) => group), ...files.newest.keys(), ...withFolder]);
   for (const { plan } of replicas) if (plan?.repair !== undefined) writes.push(plan.repair);
   signal.throwIfAborted();

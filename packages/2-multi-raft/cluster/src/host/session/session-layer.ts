@@ -169,7 +169,8 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
       if (command[0] === KEYED_COMMAND) return invalidArgument('idempotencyKey', 'needs a SessionStateMachine');
-      if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
+      const split = decodeSplitCommand(command);
+      if (split !== undefined) return this.#splits.refusal(split);
       if ((decodeNextGeneration(command) ?? decodeResultErasure(command)) !== undefined) return undefined;
       if (this.runningAhead !== undefined && decodeJointEnvelope(command) !== undefined) return undefined;
       const envelope = decodeSessionEnvelope(command);

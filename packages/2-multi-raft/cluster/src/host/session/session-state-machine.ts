@@ -13,6 +13,7 @@ import { isOnDisk } from '../group/machine-checks.js';
 import { isThenable } from '../group/machine-turns.js';
 import { checkStateMachine } from '../options/argument-checks.js';
 import { NEVER_SPLIT } from '../split/group-splits.js';
+import { checkNoSplitToReplay } from '../split/replayed-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { KeyRecords, nameOf, RECORDS_BYTES_MAX, TICK_MS } from './key-records.js';
@@ -53,8 +54,13 @@ export class SessionStateMachine<Inner extends StateMachine = StateMachine> exte
   constructor(inner: Inner, limits: Partial<SessionLimits> = {}) {
     checkStateMachine('machine', inner);
     if (isOnDisk(inner) && inner.fork !== undefined && inner.runningAhead === undefined)
-      throw invalidArgument('machine.fork', 'the groups of a machine on disk are not split, so remove this method');
+      throw invalidArgument(
+        'machine.fork',
+        'the groups of a machine on disk are not split, so remove this method. If the machine was in memory so far, ' +
+          'first let its splits end, and call node.snapshotNow for each split group on each member',
+      );
     super(inner, limits);
+    if (inner.fork === undefined) Object.assign(this, { checkReplay: checkNoSplitToReplay });
     const { open, checkpoint } = this;
     if (open === undefined || checkpoint === undefined) return;
     Object.assign(this, {

@@ -87,7 +87,15 @@ export class FirstSnapshots {
   async open(spec: GroupSpec, stored: StoredSnapshot, state?: ForkedState): Promise<void> {
     const { appends, groups, loop } = this.#snapshots.context;
     this.#checkRunning();
-    const replica = await restoreReplica(this.#snapshots, spec, groups.keptVotes?.logOf(spec.group), stored, state);
+    const machine = groups.newStateMachine(spec.group);
+    const replica = await restoreReplica(
+      this.#snapshots,
+      spec,
+      machine,
+      groups.keptVotes?.logOf(spec.group),
+      stored,
+      state,
+    );
     this.#checkRunning();
     if (replica.plan !== undefined) {
       const snapshot = { ...stored, data: NO_DATA };

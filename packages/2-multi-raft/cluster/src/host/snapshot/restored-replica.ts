@@ -21,7 +21,7 @@ export interface RestoredReplica {
 }
 
 /**
- * Creates a replica's state machine, and restores it from `stored`.
+ * Restores a replica's new state machine from `stored`.
  *
  * @param forked The content of `stored`, if it is still in memory
  * @throws InvalidConfig, StorageFull; Shutdown as soon as the loop stops
@@ -29,12 +29,12 @@ export interface RestoredReplica {
 export async function restoreReplica(
   { context, files, disk }: Snapshots,
   spec: GroupSpec,
+  machine: StateMachine,
   found: RecoveredGroup | undefined,
   stored: StoredSnapshot | undefined,
   forked?: ForkedState,
 ): Promise<RestoredReplica> {
   context.signal.throwIfAborted();
-  const machine = context.groups.newStateMachine(spec.group);
   if (isOnDisk(machine)) disk.requireFolders();
   try {
     if (isOnDisk(machine))

@@ -59,9 +59,9 @@ export class GroupSplits implements SplitState {
     this.#wrap = wrap;
   }
 
-  /** The error that keeps the entries of a split out of the log; undefined if the machine can fork. */
-  refusal(): FlotillaError | undefined {
-    return this.#machine.fork === undefined ? cannotFork() : undefined;
+  /** The error that keeps an entry of a split out of the log. A machine that has lost `fork` still ends its split. */
+  refusal({ kind }: SplitCommand): FlotillaError | undefined {
+    return kind === 'fork' && this.#machine.fork === undefined ? cannotFork() : undefined;
   }
 
   /** See `StateMachine.prepareFork`. */
@@ -104,20 +104,23 @@ export interface SplittingMachine extends StateMachine {
 }
 
 /**
- * Whether a group with this state machine can be split. It checks members and not the class, because the machine may
- * come from another copy of this package.
+ * Whether a state machine knows the splits of its group, which may be from an earlier machine that had `fork`. It
+ * checks a member and not the class, because the machine may come from another copy of this package.
  */
-export function canFork(machine: StateMachine): machine is SplittingMachine {
-  const { inner, splits } = machine as Partial<SplittingMachine>;
-  return 'heldFork' in machine && splits !== undefined && inner?.fork !== undefined;
+export function knowsSplits(machine: StateMachine): machine is SplittingMachine {
+  return 'heldFork' in machine;
+}
+
+/** Whether a group with this state machine can be split. */
+export function canFork(machine: StateMachine): boolean {
+  return knowsSplits(machine) && machine.inner.fork !== undefined;
 }
 
 /** The refusal to split a group whose state machine cannot fork. */
 export function cannotFork(): FlotillaError {
   return invalidArgument(
     'group',
-    'the group cannot be split: only a state machine in memory can, if it has fork() and is in a SessionStateMachine. ' +
-      'A cluster with databases, or with a machine on disk, keeps its groups',
+    'the group cannot be split: that needs a machine in memory with fork() in a SessionStateMachine, and no databases',
   );
 }
 

@@ -22,6 +22,10 @@ export function encodeSplitCommand(command: SplitCommand): Uint8Array {
   return encode(SPLIT_COMMAND, command);
 }
 
+export function isForkCommand(bytes: Uint8Array): boolean {
+  return bytes[0] === FORK;
+}
+
 /** Undefined if the bytes are another kind of command. @throws {FlotillaError} MalformedFrame */
 export function decodeSplitCommand(bytes: Uint8Array): SplitCommand | undefined {
   if (bytes[0] !== FORK && bytes[0] !== RELEASE) return undefined;

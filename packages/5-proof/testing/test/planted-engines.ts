@@ -1,4 +1,5 @@
 // A correct engine on disk, and for each check of `machineConformance` an engine with a bug that the check must find.
+import { Buffer } from 'node:buffer';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
@@ -48,9 +49,9 @@ export class DiskEngine extends MemoryEngine {
     this.file = `${folder}/state`;
     this.counts = new Map();
     if (!existsSync(this.file)) return undefined;
-    const [counts, record] = JSON.parse(readFileSync(this.file, 'utf8')) as [[string, number][], number[]];
+    const [counts, record] = JSON.parse(readFileSync(this.file, 'utf8')) as [[string, number][], string];
     this.counts = new Map(counts);
-    return Uint8Array.from(record);
+    return Buffer.from(record, 'base64');
   }
 
   async checkpoint(record: Uint8Array): Promise<void> {
@@ -58,7 +59,7 @@ export class DiskEngine extends MemoryEngine {
   }
 
   store(counts: Counts, record: Uint8Array): void {
-    writeFileSync(this.file, JSON.stringify([[...counts], [...record]]));
+    writeFileSync(this.file, JSON.stringify([[...counts], Buffer.from(record).toString('base64')]));
   }
 
   async close(): Promise<void> {}
@@ -252,6 +253,25 @@ export const PLANTED_BUGS: readonly (readonly [check: string, bug: string, engin
     class extends DiskEngine {
       override async checkpoint(record: Uint8Array): Promise<void> {
         await super.checkpoint(utf8Encode(new TextDecoder().decode(record)));
+      }
+    },
+  ],
+  [
+    'a record may have many MiB, and a smaller one replaces it',
+    'the record is cut at 64 KiB',
+    class extends DiskEngine {
+      override async checkpoint(record: Uint8Array): Promise<void> {
+        await super.checkpoint(record.subarray(0, 65_536));
+      }
+    },
+  ],
+  [
+    'a record may have many MiB, and a smaller one replaces it',
+    'the end of a longer record stays',
+    class extends RememberingEngine {
+      override async checkpoint(record: Uint8Array): Promise<void> {
+        const oldEnd = this.last?.[1].subarray(record.length) ?? new Uint8Array();
+        await super.checkpoint(Buffer.concat([record, oldEnd]));
       }
     },
   ],

@@ -6,6 +6,9 @@ import { chunksAround, chunksOf, type Replica } from './replica.js';
 import type { Checks, Trial } from './trial.js';
 import { ContractViolation, shownBytes } from './violation.js';
 
+/** A record holds the sessions and the idempotency keys. A length of this size does not fit into three bytes. */
+const LARGE_RECORD_BYTES = 16 * 1_048_576;
+
 export const DISK_CHECKS: Checks = {
   async 'open finds no record in an empty folder'(trial) {
     await expectRecord(trial.unopened(), undefined);
@@ -16,6 +19,15 @@ export const DISK_CHECKS: Checks = {
     const record = await replica.checkpoint();
     await replica.close();
     await expectCheckpoint(trial, trial.unopened(replica.folder), record, trial.all);
+  },
+
+  async 'a record may have many MiB, and a smaller one replaces it'(trial) {
+    const replica = await trial.replicaAt(trial.all);
+    for (const bytesMin of [LARGE_RECORD_BYTES, 256]) {
+      const record = await replica.checkpoint(bytesMin);
+      await replica.close();
+      await expectRecord(replica, record);
+    }
   },
 
   async 'close stores nothing'(trial) {

@@ -33,9 +33,9 @@ export class Replica {
   }
 
   /** Does nothing for a machine in memory. @returns the record, which differs each time and is not valid text */
-  async checkpoint(): Promise<Uint8Array> {
+  async checkpoint(bytesMin: number = 256): Promise<Uint8Array> {
     const count = ++this.#checkpoints;
-    const record = Uint8Array.from({ length: 256 + count }, (_, at) => (at + count) & 0xff);
+    const record = new Uint8Array(bytesMin + count).map((_, at) => at + (at >>> 8) + (at >>> 16) + count);
     if (this.#isOpen) await calling('checkpoint', () => this.machine.checkpoint?.(record.slice()));
     return record;
   }

@@ -6,7 +6,7 @@ import { replicate } from 'flotilla';
 import { LevelCounters } from './level-counters.ts';
 import { routes } from './routes.ts';
 
-const { PORT = '8701', FOLDER = 'data/1', LISTEN = 'ws://127.0.0.1:7701', SEEDS } = process.env;
+const { PORT = '8701', FOLDER = 'data/1', LISTEN = 'ws://127.0.0.1:7701', NAME, SEEDS } = process.env;
 const { BACKUP_TO, FLOTILLA_BACKUP_ENCRYPTION_KEY: encryptionKey } = process.env;
 const signalled = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
 
@@ -14,6 +14,7 @@ const member = await replicate({
   machine: () => new LevelCounters(),
   folder: FOLDER,
   listen: LISTEN,
+  ...(NAME !== undefined && { nodeName: NAME }),
   ...(SEEDS !== undefined && { seeds: SEEDS.split(',') }),
   ...(BACKUP_TO !== undefined && { backups: { to: BACKUP_TO, encryptionKey } }),
 });

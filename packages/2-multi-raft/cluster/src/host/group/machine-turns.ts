@@ -1,6 +1,5 @@
 import { type FlotillaError, notReady, overloaded } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
-import type { SessionLayer } from '../session/session-layer.js';
 import type { RunningQuery, StateMachine } from '../state-machine.js';
 
 /** Queries that one machine answers at a time. */
@@ -31,7 +30,7 @@ export function turnsOf(machine: StateMachine): MachineTurns {
  * may come from another copy of this package.
  */
 export function innerOf(machine: StateMachine): StateMachine {
-  const { inner, sessions } = machine as Partial<SessionLayer>;
+  const { inner, sessions } = machine as { inner?: StateMachine; sessions?: { all?: unknown } };
   return typeof sessions?.all === 'function' && inner !== undefined ? inner : machine;
 }
 

@@ -101,14 +101,16 @@ export class ElectionCluster {
     this.#servers = ids.map((id) => new Server(this, id));
   }
 
-  /** Starts all servers except the permanently failed ones, and waits for a leader. */
+  /** Founds the group with all servers, kills the permanently failed ones, and waits for a leader. */
   async start(): Promise<void> {
-    const up = this.#servers.slice(0, this.setup.servers - this.setup.failed + 1);
     // Stagger the starts, so that the ticks do not coincide.
-    for (const server of up) {
+    for (const server of this.#servers) {
       await this.world.advance(this.world.prng.float() * this.setup.tickMs);
       await this.world.settle(server.start());
     }
+    await this.#untilLeaderKnown();
+    await this.world.advance(REJOIN_MS);
+    for (const server of this.#servers.slice(this.setup.servers - this.setup.failed + 1)) server.kill();
     await this.#untilLeaderKnown();
     await this.world.advance(REJOIN_MS);
     await this.#untilLeaderKnown();

@@ -170,3 +170,11 @@ test('a follower that is held up gets a long answer from the leader, which compu
   await world.write(1);
   expect([await world.settle(world.texts(3)), queries]).toEqual([world.written, 1]);
 });
+
+test('a query through a leader that hangs follows the handover', async () => {
+  const world = await Engines.running();
+  world.pause = (id, call) => id === 1 && call === 'apply' && forever();
+  world.call(2, 'late').catch(() => undefined);
+  await world.virtual.advance(500);
+  expect(await world.settle(world.texts(1))).toEqual([...world.written, 'late']);
+});

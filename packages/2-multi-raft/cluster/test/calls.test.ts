@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { vshardOfKey } from '@flotilla/routing';
+import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import { openStorage } from '@flotilla/storage';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -288,4 +288,32 @@ test('a query goes to another member when the one that was asked falls silent', 
   nodes.find(leads)!.runtime.pause();
   const answer = nodes.find((each) => !leads(each))!.node.query('key', utf8Encode('none'), { timeoutMs: 15_000 });
   expect(utf8Decode(await world.settle(answer))).toBe('0');
+});
+
+test('calls through a leader whose engine hangs reach the next leader, and hold up no other group', async () => {
+  let hanging: RecordingMachine | undefined;
+  function wrap(machine: RecordingMachine) {
+    const applyNow = machine.apply.bind(machine);
+    const apply = (commands: readonly Command[]) =>
+      machine === hanging ? new Promise(() => undefined) : applyNow(commands);
+    return new SessionStateMachine(Object.assign(withQuery(machine), { apply }));
+  }
+  const world = new ClusterWorld({ config: { numGroups: 2 }, wrap });
+  const nodes = await world.startCluster('a', 'b', 'c');
+  await world.until(() => world.settled(3));
+  const { node, machines } = nodes.find(({ node }) =>
+    node.groupStatuses().some(({ group, role }) => group === 1 && role === 'leader'),
+  )!;
+  const keyIn = (group: number) =>
+    ['a', 'b', 'c', 'd', 'e', 'f'].find((key) => groupOfVshard(node.routing(), vshardOfKey(key)) === group)!;
+  const [text, patient] = [utf8Encode('text'), { timeoutMs: 40_000 }];
+  hanging = machines.get(1);
+  const call = node.call(keyIn(1), text, patient);
+  await world.virtual.advance(500);
+  const queries = Array.from({ length: 1_100 }, () => node.query(keyIn(1), text, patient));
+  await world.settle(node.call(keyIn(2), text, { timeoutMs: 50 }));
+  await world.settle(call);
+  expect(new Set((await world.settle(Promise.all(queries))).map((answer) => utf8Decode(answer)))).toEqual(
+    new Set(['1']),
+  );
 });

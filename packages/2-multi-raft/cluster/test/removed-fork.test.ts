@@ -75,3 +75,18 @@ test.for<Kind>(['in memory', 'on disk'])('a machine %s without fork ends a split
   expect(member.node.pendingSplits()).toEqual([]);
   expect(texts()).toEqual(['0,2', '1,3']);
 });
+
+test('a new replica of a machine without fork gets a snapshot in place of an old split', async () => {
+  const { world, member, start } = await started();
+  await world.settle(member.node.split(1));
+  await world.settle(member.node.snapshotNow(1));
+  await member.stop();
+  await start('in memory');
+  const joined = [world.node('b'), world.node('c')];
+  for (const each of joined) await each.start({ seeds: [member.address] });
+  await world.allReady(member, ...joined);
+  await world.settle(member.node.rebalance());
+  await world.until(() => joined.some(({ machines }) => machines.get(1)?.texts.join() === '0,2'));
+  await world.virtual.advance(1_000);
+  expect(joined.flatMap((each) => each.eventsNamed('group.stopped'))).toEqual([]);
+});

@@ -124,19 +124,6 @@ describe('a snapshot of a machine on disk', () => {
     expect(world.snapshotFiles).toEqual([]);
   });
 
-  test('whose stream stalls is abandoned, and the next one reaches the replica', async () => {
-    const world = await Members.started();
-    await world.leaveBehind();
-    const disk = world.disk(1);
-    disk.before = (step) => step === 'read' && forever();
-    await world.start(3);
-    await world.virtual.advance(10_000);
-    expect(disk.machine().snapshots).toBe(1);
-    disk.before = () => undefined;
-    await world.virtual.advance(310_000);
-    await world.caughtUp(3);
-  });
-
   test('reaches a new member however short the log is', async () => {
     const world = await Members.started(() => ({ snapshotting: {} }));
     await world.start(4, { members: membersOf(1, 4), join: true });
@@ -287,4 +274,19 @@ test('an idempotency key holds through any member, a restart and a snapshot', as
   for (const id of [1, 2, 3]) await world.start(id);
   expect([await pay(1), await pay(3)]).toEqual([first, first]);
   for (const id of [1, 2, 3]) await world.caughtUp(id);
+});
+
+test('a stop waits for a checkpoint, however long that takes', async () => {
+  const world = await Members.started();
+  const slow = Promise.withResolvers<void>();
+  world.disk(1).before = (step) => step === 'checkpoint' && slow.promise;
+  const { node } = world.node(1);
+  for (let at = 0; at < 50; at++) node.call(utf8Encode('text')).catch(() => undefined);
+  await world.virtual.advance(1_000);
+  let hasStopped = false;
+  const stopped = node.stop().then(() => (hasStopped = true));
+  await world.virtual.advance(120_000);
+  expect(hasStopped).toBe(false);
+  slow.resolve();
+  await world.settle(stopped);
 });

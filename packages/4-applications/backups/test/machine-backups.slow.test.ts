@@ -147,18 +147,15 @@ test.each(['read', 'checkpoint'])('a %s that hangs fails only its own point, and
   expect(cluster.all.flatMap(({ node }) => node.groupStatuses()).filter(({ stopped }) => stopped)).toEqual([]);
 });
 
-test.each([
-  ['read', 10_000],
-  ['checkpoint', 70_000],
-])('a member stops although a %s of a backup hangs', async (hung, limitMs) => {
+test('a member stops although the snapshot of a backup hangs', async () => {
   const cluster = await new MachineCluster(true).begin();
   await cluster.settle(cluster.write(cluster.node('a'), 'first'));
   const hanging = Promise.withResolvers<Member>();
   for (const member of cluster.all)
-    member.machineDisk.before = (step) => step === hung && new Promise(() => hanging.resolve(member));
+    member.machineDisk.before = (step) => step === 'read' && new Promise(() => hanging.resolve(member));
   void cluster.writer!.backups.takePoint(signal);
   const member = await cluster.settle(hanging.promise);
-  await cluster.settle(member.node.stop(), limitMs);
+  await cluster.settle(member.node.stop(), 10_000);
   await cluster.until(() => member.spools.size === 0);
 });
 

@@ -1,13 +1,12 @@
 import { notReady } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
-import { abortable } from '../host/async/waits.js';
+import { abortable, atMost } from '../host/async/waits.js';
 import { groupNotFound, nodeStops } from '../host/errors.js';
 import type { Group } from '../host/group/group.js';
 import { isOnDisk, pinChecked } from '../host/group/machine-checks.js';
 import { appliedMark } from '../host/snapshot/applied-mark.js';
 import { paced } from '../host/snapshot/background-pace.js';
 import type { Snapshots } from '../host/snapshot/snapshots.js';
-import { unlessStalled } from '../host/snapshot/stalled-stream.js';
 import { knowsSplits } from '../host/split/group-splits.js';
 import type { ClusterNode } from './cluster-node.js';
 
@@ -125,22 +124,29 @@ export class ReservedReplica {
     this.#checkUsable();
     if (index !== wanted) throw notReady(`group ${id} has applied further entries before its state was pinned`);
     const checked = pinChecked(machine, () => undefined);
-    const { room, files, context } = this.#snapshots;
+    const { room, files } = this.#snapshots;
     const pinned = room.limited(id, paced(checked, files.paces.background));
     try {
-      await read(this.#whileUsable(unlessStalled(context.runtime, this.#signal, pinned.read())));
+      await read(this.#whileUsable(pinned.read()));
     } finally {
       pinned.release();
     }
   }
 
   async *#whileUsable(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of chunks) {
-      this.#checkUsable();
-      yield chunk;
+    const reader = chunks[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const next = await abortable(this.#signal, () => reader.next());
+        // This also holds at the end, since a machine that was closed meanwhile may have ended its stream early.
+        this.#checkUsable();
+        if (next.done === true) return;
+        yield next.value;
+      }
+    } finally {
+      // A healthy stream closes its files before its state is released. One that has stalled is abandoned.
+      await atMost(this.#snapshots.context.runtime, async () => await reader.return?.());
     }
-    // A machine that was closed meanwhile may have ended its stream early.
-    this.#checkUsable();
   }
 
   #checkUsable(): void {

@@ -126,8 +126,13 @@ export interface StateMachine {
    * commands up to one heartbeat later, many at a time, which saves work on both sides. Optional.
    */
   readonly mayLag?: boolean;
-  /** Throws if it could not replay this log. A start then fails before it has restored any group. @internal */
-  checkReplay?(found: RecoveredGroup): void;
+  /**
+   * Returns the last index of this log that it could not apply, or 0. Throws if no snapshot covers that entry. A start
+   * then fails before it has restored any group.
+   *
+   * @internal
+   */
+  checkReplay?(found: RecoveredGroup): number;
   /** True from a `fork` until the child has its state. Followers then hear of each commit at once. @internal */
   readonly isSplitting?: boolean;
   /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */

@@ -66,7 +66,9 @@ export class GroupQueries {
 
   #mayBeHeldUp(id: number): boolean {
     const group = this.#parts.groups.set.get(id);
-    return group?.isLeader === false && (isOnDisk(group.machine) || group.delivery.busyTicks !== undefined);
+    return (
+      group !== undefined && (group.delivery.busyTicks !== undefined || (!group.isLeader && isOnDisk(group.machine)))
+    );
   }
 
   /** Resolves to the leader's answer, or to undefined if `read` comes first. */

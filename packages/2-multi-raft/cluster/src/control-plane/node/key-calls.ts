@@ -48,8 +48,11 @@ export class KeyCalls {
     const vshard = vshardOfKey(bytesOf(key));
     const own = checkedCopy('question', question);
     checkWait(options, TIMED);
-    return this.#retries.run('query', options, async (_, signal) =>
-      this.#lifecycle.requireMember().vshards.query(vshard, own, signal),
+    return this.#retries.run(
+      'query',
+      options,
+      async (_, signal) => this.#lifecycle.requireMember().vshards.query(vshard, own, signal),
+      vshard,
     );
   }
 }
@@ -62,5 +65,9 @@ function bytesOf(key: string | Uint8Array): Uint8Array {
 
 /** The calls of a node end when it fails or stops. */
 export function retriesIn(lifecycle: NodeLifecycle): Retries {
-  return new Retries(lifecycle.runtime, () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure));
+  return new Retries(
+    lifecycle.runtime,
+    () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure),
+    (vshard) => groupOfVshard(lifecycle.view.state.routing, vshard),
+  );
 }

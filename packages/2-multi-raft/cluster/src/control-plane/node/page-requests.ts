@@ -13,7 +13,7 @@ import { hasSessions } from '../../host/session/session-layer.js';
 import type { QueryEntry } from '../../host/state-machine.js';
 import { throughVoters } from '../control/through-leader.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
-import { queryPeer, readForPeer } from './query-waits.js';
+import { queryPeer, readReplica } from './watched-waits.js';
 
 export const QUESTION_BYTES_MAX = 1_048_576;
 
@@ -80,7 +80,7 @@ export class PageRequests {
 
   async #answer({ group, vshards, after, question }: PageRequest, given: AbortSignal): Promise<PageAnswer> {
     const { groups } = this.#node.requireMember().data;
-    await readForPeer(this.#node.runtime, groups, group, given);
+    await readReplica(this.#node.runtime, groups, group);
     const asked = new Set(vshards);
     // No fork comes between the look at the splits and the first step of the machine, since both share a turn.
     return groups.inQueryTurn(group, given, async (machine, { signal }): Promise<PageAnswer> => {

@@ -11,7 +11,7 @@ import type { Peers } from '../control/peers.js';
 import { type KnownGroup, type LeaderFinder, throughVoters } from '../control/through-leader.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import type { ClientTraffic } from '../rebalancer/own-load.js';
-import { queryPeer, readForPeer } from './query-waits.js';
+import { queryPeer, readReplica } from './watched-waits.js';
 
 interface VshardRequest {
   readonly group: number;
@@ -43,11 +43,9 @@ export class VshardRequests {
 
   constructor(options: VshardRequestsOptions) {
     this.#options = options;
-    const { runtime, groups, peers } = options;
+    const { peers } = options;
     peers.handle(CALL_GROUP, (request) => this.#propose(request));
-    peers.handle(QUERY_GROUP, (request, _from, signal) =>
-      this.#query(request, signal, () => readForPeer(runtime, groups, request.group, signal)),
-    );
+    peers.handle(QUERY_GROUP, (request, _from, signal) => this.#query(request, signal));
   }
 
   /** @param body A session envelope */
@@ -61,10 +59,10 @@ export class VshardRequests {
 
   /** @param signal Ends the query, also at another node */
   query(vshard: number, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const { groups, peers } = this.#options;
+    const { peers } = this.#options;
     return this.#send(vshard, (node, group) => {
       const request = { group, vshard, body };
-      if (node === peers.nodeId) return this.#query(request, signal, () => groups.readIndex(group));
+      if (node === peers.nodeId) return this.#query(request, signal);
       return queryPeer(this.#options, node, QUERY_GROUP, request, signal);
     });
   }
@@ -94,11 +92,12 @@ export class VshardRequests {
     return decodeSessionResult((await this.#options.groups.proposeToGroup(request.group, request.body)).result);
   }
 
-  async #query(request: VshardRequest, signal: AbortSignal, read: () => Promise<unknown>): Promise<Uint8Array> {
+  async #query(request: VshardRequest, signal: AbortSignal): Promise<Uint8Array> {
     this.#admit(request);
-    await read();
+    const { runtime, groups } = this.#options;
+    await readReplica(runtime, groups, request.group);
     // The vShard may have left in the meantime.
-    return this.#options.groups.query(request.group, request.body, signal, () => this.#checkOwner(request));
+    return groups.query(request.group, request.body, signal, () => this.#checkOwner(request));
   }
 
   #admit(request: VshardRequest): void {

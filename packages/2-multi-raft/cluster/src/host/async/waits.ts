@@ -74,12 +74,10 @@ export function abortable<T>(signal: AbortSignal, work: () => Promise<T>): Promi
 }
 
 /** Waits for something that may never come, and that the caller can do without. Never rejects. */
-export async function atMost(
-  runtime: Runtime,
-  wait: (signal: AbortSignal) => Promise<unknown>,
-  ms: number = WAIT_MS,
-): Promise<void> {
-  await withDeadline(runtime, { ms, expired: () => notReady('the wait has ended') }, wait).catch(() => undefined);
+export async function atMost(runtime: Runtime, wait: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  await withDeadline(runtime, { ms: WAIT_MS, expired: () => notReady('the wait has ended') }, wait).catch(
+    () => undefined,
+  );
 }
 
 /** Closes all parts, then throws the first error. */

@@ -71,16 +71,12 @@ test('a batch goes before queries that wait for a place among pinned ones', asyn
 test('a query whose caller has given up is aborted, or does not begin', async () => {
   const { turns, work, query, end, signals } = newCalls();
   const caller = new AbortController();
-  const answers = Promise.allSettled([
-    query('running', false, caller.signal),
-    query('other'),
-    turns.alone(() => work('batch')),
-    query('waiting', false, caller.signal),
-  ]);
+  void Promise.all([query('running', false, caller.signal), query('other'), turns.alone(() => work('batch'))]);
+  const waiting = query('waiting', false, caller.signal);
   caller.abort();
   expect(['running', 'other'].map((name) => signals.get(name)?.aborted)).toEqual([true, false]);
+  await expect(waiting).rejects.toBe(caller.signal.reason);
   expect([await end('running'), await end('other'), await end('batch')]).toEqual([['other'], ['batch'], []]);
-  expect((await answers).at(-1)?.status).toBe('rejected');
 });
 
 test("an application's fields named inner and sessions do not make its machine a wrapper", () => {

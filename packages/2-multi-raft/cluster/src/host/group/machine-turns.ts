@@ -100,12 +100,24 @@ export class MachineTurns {
    * @param signal Aborts when the caller has given up
    */
   query<T>(ask: Ask<T>, isPinned: boolean, signal?: AbortSignal): T | Promise<T> {
+    signal?.throwIfAborted();
     if (this.#waiting.length === 0 && this.#mayStartQuery) return this.#startQuery(ask, isPinned, signal);
     if (this.#waiting.length >= QUERIES_WAITING_MAX) throw overloaded('queries that wait', QUERIES_WAITING_MAX);
-    return new Promise((resolve, cancel) => {
+    return new Promise((resolve, reject) => {
       // The inner promise takes a throw.
-      const start = (): void => resolve(new Promise<T>((begin) => begin(this.#startQuery(ask, isPinned, signal))));
-      this.#waiting.push({ isQuery: true, start, cancel });
+      const begin = (): Promise<T> => new Promise((settle) => settle(this.#startQuery(ask, isPinned, signal)));
+      const waiter: Waiter = {
+        isQuery: true,
+        start: () => (unwatch?.(), resolve(begin())),
+        cancel: (error) => (unwatch?.(), reject(error)),
+      };
+      const unwatch =
+        signal &&
+        onAbort(signal, () => {
+          this.#waiting.splice(this.#waiting.indexOf(waiter), 1);
+          reject(signal.reason);
+        });
+      this.#waiting.push(waiter);
     });
   }
 
@@ -114,9 +126,13 @@ export class MachineTurns {
   }
 
   #startQuery<T>(ask: Ask<T>, isPinned: boolean, signal: AbortSignal | undefined): T | Promise<T> {
-    signal?.throwIfAborted();
     const end = new AbortController();
-    const answer = ask({ signal: end.signal });
+    // A signal takes microseconds to make, and most synchronous queries never look at theirs.
+    const answer = ask({
+      get signal() {
+        return end.signal;
+      },
+    });
     if (!isThenable(answer)) return answer;
     if (!isPinned) this.#readers++;
     const unwatch = signal && onAbort(signal, () => end.abort(signal.reason));

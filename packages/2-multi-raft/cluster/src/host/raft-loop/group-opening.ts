@@ -30,8 +30,8 @@ export async function openGroups(
     .map((spec) => {
       const [machine, stored] = [groups.newStateMachine(spec.group), found.get(spec.group)];
       // A replica that is on disk already cannot return to its former machine, so a peer must rebuild it.
-      if (stored !== undefined && !withFolder.includes(spec.group)) machine.checkReplay?.(stored);
-      return [spec, machine, stored] as const;
+      const unfit = stored !== undefined && !withFolder.includes(spec.group) ? machine.checkReplay?.(stored) : 0;
+      return [spec, machine, stored, unfit ?? 0] as const;
     });
   const replicas: RestoredReplica[] = [];
   for (const [spec, machine, stored] of unrestored) {
@@ -53,4 +53,9 @@ export async function openGroups(
     await disk.remove(group).catch(context.failed);
   }
   for (const replica of replicas) openReplica(snapshots, replica);
+  // A new replica could not apply such an entry either, so it gets a snapshot.
+  for (const [{ group: id }, , , unfit] of unrestored) {
+    const group = groups.set.get(id);
+    if (group?.state === 'running') group.log.compact(unfit);
+  }
 }

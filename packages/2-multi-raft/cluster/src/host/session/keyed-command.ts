@@ -51,5 +51,5 @@ export function callWithKey(
   });
   const envelope = encode(KEYED, keyed);
   const limited = timeoutMs === undefined ? options : { ...options, timeoutMs: Math.min(timeoutMs, CALL_MS_MAX) };
-  return retries.run('call', limited, (attempts) => attempts.track(() => send(envelope)));
+  return retries.run('call', limited, (attempts) => attempts.track(() => send(envelope)), keyed.vshard);
 }

@@ -1,8 +1,8 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError, timedOut, withOutcome } from '@flotilla/errors/internal';
 import { backoffMs, type Deadline, delay, type Runtime, withDeadline } from '@flotilla/runtime/internal';
-import { Semaphore } from '../async/task-queues.js';
 import { abortedByCaller } from '../errors.js';
 import type { WaitOptions } from '../group-set/hosted-groups.js';
+import { AttemptSlots } from './attempt-slots.js';
 
 /** Options for calls that are retried through elections. */
 export interface CallOptions extends WaitOptions {
@@ -11,8 +11,6 @@ export interface CallOptions extends WaitOptions {
 }
 
 const DEFAULT_TIMEOUT_MS = 10_000;
-/** More calls wait. A connection takes 4,096 requests, and those of the control plane must find room. */
-const ATTEMPTS_AT_ONCE_MAX = 1_024;
 const BACKOFF = { firstMs: 10, maxMs: 200 };
 
 /** Errors that an election, a move, a split or some patience may cure. Those of a node are another node's here. */
@@ -97,10 +95,16 @@ type Attempt<T> = (attempts: Attempts, signal: AbortSignal) => Promise<T>;
 export class Retries {
   readonly runtime: Runtime;
   readonly #failure: () => FlotillaError | undefined;
-  readonly #slots = new Semaphore(ATTEMPTS_AT_ONCE_MAX);
+  readonly #groupOf: ((vshard: number) => number | undefined) | undefined;
+  readonly #slots = new AttemptSlots();
 
   /** @param failure The error that ends all calls, once the node has stopped or failed */
-  constructor(runtime: Runtime, failure: () => FlotillaError | undefined) {
+  constructor(
+    runtime: Runtime,
+    failure: () => FlotillaError | undefined,
+    groupOf?: (vshard: number) => number | undefined,
+  ) {
+    this.#groupOf = groupOf;
     this.runtime = runtime;
     this.#failure = failure;
   }
@@ -109,7 +113,7 @@ export class Retries {
    * Repeats `attempt` after each temporary error, also one of unknown outcome: it must be safe to repeat. The outcome
    * of the final error covers all attempts.
    */
-  async run<T>(operation: string, options: CallOptions, attempt: Attempt<T>): Promise<T> {
+  async run<T>(operation: string, options: CallOptions, attempt: Attempt<T>, vshard: number = 0): Promise<T> {
     const { timeoutMs: ms = DEFAULT_TIMEOUT_MS, signal: given } = options;
     const attempts = new Attempts();
     let last: FlotillaError | undefined;
@@ -125,7 +129,7 @@ export class Retries {
       },
       // The pause keeps its slot, so that many waiting calls cannot take the processor during an election.
       inTurn: (signal, turn) =>
-        this.#slots.run(() => {
+        this.#slots.run(this.#groupOf?.(vshard) ?? 0, () => {
           signal.throwIfAborted();
           const failure = this.#failure();
           if (failure !== undefined) throw failure;

@@ -69,7 +69,7 @@ export class SessionCalls {
       }
     };
     try {
-      return await this.#retries.run('call', options, attempt);
+      return await this.#retries.run('call', options, attempt, vshard);
     } finally {
       ticket?.session.settle(ticket.sequence);
     }

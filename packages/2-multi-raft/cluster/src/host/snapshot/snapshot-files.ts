@@ -14,7 +14,6 @@ import { appliedMark } from './applied-mark.js';
 import { BackgroundPace, paced, timeSlices } from './background-pace.js';
 import { restoreInAttempts, restoreMachine } from './restore-machine.js';
 import type { SnapshotOptions } from './snapshot-options.js';
-import { unlessStalled } from './stalled-stream.js';
 import { StreamedSnapshot } from './streamed-snapshot.js';
 
 /** The parts of a node that its snapshots work with. */
@@ -117,13 +116,13 @@ export class SnapshotFiles {
     priority: Priority,
     isWanted: () => boolean = () => true,
   ): Promise<StoredSnapshot> {
-    const { runtime, store, signal } = this.#context;
+    const { store, signal } = this.#context;
     const pace = this.paces[priority];
     if (signal.aborted) throw snapshotAborted();
     const writer = await store.create(group, mark);
     try {
       let endStep = pace.begin();
-      for await (const piece of unlessStalled(runtime, signal, state.read())) {
+      for await (const piece of state.read()) {
         if (signal.aborted || !isWanted()) throw snapshotAborted();
         // The write runs during the rest: on a busy node, each wait takes a whole turn of the event loop.
         await Promise.all([writer.write(piece), endStep()]);

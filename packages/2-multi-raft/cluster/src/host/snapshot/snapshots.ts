@@ -1,4 +1,3 @@
-import { atMost } from '../async/waits.js';
 import { DiskStates } from './disk-states.js';
 import { type SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { SnapshotInstaller } from './snapshot-installer.js';
@@ -6,9 +5,6 @@ import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SnapshotTaker } from './snapshot-taker.js';
 import { TransferRoom } from './transfer-room.js';
-
-/** A stop waits this long for the last checkpoints, and for the machines to close, in ms. */
-const STOP_MS = 60_000;
 
 /** The sizes of a replica's newest snapshot, and of the part of another that has arrived, in bytes. */
 export interface SnapshotSizes {
@@ -71,11 +67,11 @@ export class Snapshots {
     await this.disk.remove(group);
   }
 
-  /** Aborts all snapshot work. Resolves when no write is in flight, or when a state machine has hung for too long. */
+  /** Aborts all snapshot work. Resolves when no write is in flight. */
   async stop(): Promise<void> {
     this.taker.stop();
     this.#receiver.stop();
-    const stopped = Promise.all([this.sender.stop(), this.files.stop()]).then(() => this.disk.stop());
-    await atMost(this.context.runtime, () => stopped, STOP_MS);
+    await Promise.all([this.sender.stop(), this.files.stop()]);
+    await this.disk.stop();
   }
 }

@@ -291,11 +291,11 @@ test('a query goes to another member when the one that was asked falls silent', 
 });
 
 test('calls through a leader whose engine hangs reach the next leader, and hold up no other group', async () => {
-  let hanging: RecordingMachine | undefined;
+  const hanging = new Set<RecordingMachine | undefined>();
   function wrap(machine: RecordingMachine) {
     const applyNow = machine.apply.bind(machine);
     const apply = (commands: readonly Command[]) =>
-      machine === hanging ? new Promise(() => undefined) : applyNow(commands);
+      hanging.has(machine) ? new Promise(() => undefined) : applyNow(commands);
     return new SessionStateMachine(Object.assign(withQuery(machine), { apply }));
   }
   const world = new ClusterWorld({ config: { numGroups: 2 }, wrap });
@@ -307,7 +307,7 @@ test('calls through a leader whose engine hangs reach the next leader, and hold 
   const keyIn = (group: number) =>
     ['a', 'b', 'c', 'd', 'e', 'f'].find((key) => groupOfVshard(node.routing(), vshardOfKey(key)) === group)!;
   const [text, patient] = [utf8Encode('text'), { timeoutMs: 40_000 }];
-  hanging = machines.get(1);
+  hanging.add(machines.get(1));
   const call = node.call(keyIn(1), text, patient);
   await world.virtual.advance(500);
   const queries = Array.from({ length: 1_100 }, () => node.query(keyIn(1), text, patient));

@@ -7,7 +7,7 @@ import { KEYS_LEVEL } from '../host/session/keyed-command.js';
 /** The one group of a RaftNode. */
 export const ONLY_GROUP = 1;
 /** A disk without a cluster has no identity of its own: all members show this one. */
-export const NO_INCARNATION: string = '0'.repeat(16);
+export const NO_INCARNATION: string = /* @__PURE__ */ '0'.repeat(16);
 
 /** Nodes without a control plane have no cluster level. They refuse a node that is below this one. */
 const STANDALONE_LEVEL = 8;

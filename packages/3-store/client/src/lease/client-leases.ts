@@ -13,7 +13,7 @@ import type { LeaseCalls } from './lease-calls.js';
 /** Time to live of leases if none is given, in ms. */
 export const TTL_MS_DEFAULT = 10_000;
 
-const RULES: Rules = {
+const RULES: Rules = /* @__PURE__ */ (() => ({
   ...KEY_CALL_RULES,
   ttlMs: {
     must: `be an integer from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`,
@@ -21,7 +21,7 @@ const RULES: Rules = {
       Number.isSafeInteger(value) && (value as number) >= LEASE_TTL_MS_MIN && (value as number) <= LEASE_TTL_MS_MAX,
   },
   shared: FLAG,
-};
+}))();
 const OPTION_NAMES = /* @__PURE__ */ (() => [...Object.keys(RULES), 'key', 'value'])();
 
 /** `client.leases` */

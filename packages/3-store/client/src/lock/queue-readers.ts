@@ -11,7 +11,7 @@ import type { Contender, ContendersOptions, Leader, LockNamesOptions } from './l
 import { LockKeys } from './lock-keys.js';
 
 export const OBSERVING = 'observing the election';
-const CONTENDERS_RULES: Rules = { ...KEY_CALL_RULES, election: FLAG };
+const CONTENDERS_RULES: Rules = /* @__PURE__ */ (() => ({ ...KEY_CALL_RULES, election: FLAG }))();
 
 /**
  * Yields the leader of an election, then each successor, and undefined whenever there is none. It reads the leader

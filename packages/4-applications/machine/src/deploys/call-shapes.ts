@@ -23,7 +23,7 @@ export interface Shape {
 /** As JSON: `since`, and then the hash and the shape of each part. */
 export type StoredShape = readonly [since: number, ...parts: (readonly [name: number, shape: StoredShape])[]];
 
-const NOTHING: Shape = emptyShape();
+const NOTHING: Shape = /* @__PURE__ */ emptyShape();
 
 export function emptyShape(since: number = 0): Shape {
   return { since, parts: new Map() };

@@ -12,7 +12,7 @@ import {
 } from '@flotilla/protocol/internal';
 
 /** The keys of all instances. */
-export const ALL_INSTANCES: KeyRange = /* @__PURE__ */ prefixRange(/* @__PURE__ */ utf8Encode(RESERVED_PREFIX.machine));
+export const ALL_INSTANCES: KeyRange = /* @__PURE__ */ (() => prefixRange(utf8Encode(RESERVED_PREFIX.machine)))();
 
 /** Begins the keys of all instances in a `KvStore`. */
 export const STORED_PREFIX: string = /* @__PURE__ */ keyspacePrefix(0) + RESERVED_PREFIX.machine;

@@ -10,7 +10,7 @@ test.for([
   const faults = ['power-cut', 'crash-at-disk-call', 'full-disk', 'replace'];
   const result = await simulate({
     subject,
-    seeds: { from: 4, to: 4 },
+    seeds: { from: 4, to: 7 },
     mode: 'safety',
     nodes: 4,
     faults,

@@ -113,7 +113,7 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
       );
       expect(await flotilla('kv', 'get', 'greeting')).toContain('hello');
       // npx would run the repository's prepare script, which replaces the builds that other tests are running.
-      const env = { npm_config_ignore_scripts: 'true' };
+      const env = { npm_config_ignore_scripts: 'true', XDG_STATE_HOME: join(dev.cwd, 'state') };
       const terminal = new Subprocess('/bin/sh', ['-c', command], { cwd: repository, env });
       const status = await until('it is ready again', async () => {
         const [now] = await statusesAt([victim?.http ?? '']);

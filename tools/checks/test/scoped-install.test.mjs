@@ -87,7 +87,7 @@ test('the demo of three workers counts without one of them, after a reload, and 
 if (process.env.FLOTILLA_FULL === '1') {
   test('pnpm installs them without asking a registry', async () => {
     const project = await packedProject();
-    project.env.PATH += delimiter + join(projectWith('pnpm@12.31.0'), 'node_modules/.bin');
+    project.env.PATH += delimiter + join(projectWith('pnpm@12.32.0'), 'node_modules/.bin');
     await type(`npm init --yes\n${withPnpm}pnpm add ${QUIC_LIBRARY}`, project);
     await expectOutputs('node', [...EXAMPLES, QUIC], project);
     // `deno add` would need the library's binaries for all platforms, which not every registry has.

@@ -12,7 +12,7 @@ import { read, root } from '../src/workspace.mjs';
 
 const { tarball } = inject('flotilla');
 const guide = read('docs/guide/install.md');
-const TOOLS = ['pnpm@12.31.0', '@yarnpkg/cli-dist@4.19.0', 'esbuild@0.28.2', 'webpack@5.114.4', 'webpack-cli@8.0.0'];
+const TOOLS = ['pnpm@12.32.0', '@yarnpkg/cli-dist@4.19.0', 'esbuild@0.28.2', 'webpack@5.114.4', 'webpack-cli@8.0.0'];
 const VITES = ['vite-7@npm:vite@7.3.8', 'vite-8@npm:vite@8.3.8'];
 
 const MACHINE = `const machine = defineMachine({ initial: () => ({ total: 0 }), commands: { add: (state) => ++state.total } });`;

@@ -1,8 +1,9 @@
-import { type FileHandle, open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import type { Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { codeOf, storageError } from './node-error.js';
+import { openFile } from './open-file.js';
 
 /** A disk takes several syncs at a time much faster than one after the other. */
 const THREADS = 3;
@@ -104,7 +105,7 @@ class SyncThread {
 async function syncDirectly(path: string): Promise<void> {
   let file: FileHandle | undefined;
   try {
-    file = await open(path, 'r');
+    file = await openFile(path, 'r');
     await file.sync();
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw storageError('sync', path, error);

@@ -1,10 +1,10 @@
 // Reads and writes ordinary SQLite files, without SQLite.
-import { type FileHandle, link, lstat, open, realpath, rename, rm } from 'node:fs/promises';
+import { type FileHandle, link, lstat, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { toHex } from '@flotilla/bytes/internal';
 import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { codeOf, storageError } from '@flotilla/storage-node/internal';
+import { codeOf, openFile, storageError } from '@flotilla/storage-node/internal';
 import type { PageTarget, SourceFile } from '@flotilla/tenants/internal';
 
 /**
@@ -111,7 +111,7 @@ function exists(path: string): Promise<boolean> {
 }
 
 export async function withFile<T>(path: string, flags: string, use: (file: FileHandle) => Promise<T>): Promise<T> {
-  const file = await open(path, flags, 0o600);
+  const file = await openFile(path, flags, 0o600);
   try {
     return await use(file);
   } finally {

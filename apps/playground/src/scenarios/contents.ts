@@ -13,34 +13,32 @@ export interface ListedScenario {
   readonly page: string;
 }
 
-const ELECTIONS = 'internals/invariants.html#elections';
-const THE_LOG = 'internals/invariants.html#the-log';
-const READS_AND_MEMBERS = 'internals/invariants.html#state-reads-membership';
+const INVARIANTS = 'internals/invariants.html#the-rules-that-the-playground-shows';
 
 /** The scenarios by chapter, in the order in which to learn from them. */
 export const CHAPTERS: Readonly<Record<string, readonly ListedScenario[]>> = {
   'Raft at work': [
-    { id: 'election', title: 'An election', rule: 'election safety', page: ELECTIONS },
-    { id: 'write', title: 'A write', rule: 'commit on quorum', page: THE_LOG },
-    { id: 'read', title: 'A linearizable read', rule: 'read safety', page: READS_AND_MEMBERS },
+    { id: 'election', title: 'An election', rule: 'election safety', page: INVARIANTS },
+    { id: 'write', title: 'A write', rule: 'commit on quorum', page: INVARIANTS },
+    { id: 'read', title: 'A linearizable read', rule: 'read safety', page: INVARIANTS },
   ],
   'When things fail': [
-    { id: 'split-vote', title: 'A split vote', rule: 'one vote a term', page: ELECTIONS },
-    { id: 'cut-off', title: 'A leader cut off', rule: 'log matching', page: THE_LOG },
-    { id: 'three-against-two', title: 'Three against two', rule: 'commit on quorum', page: THE_LOG },
-    { id: 'stale-log', title: 'A stale candidate', rule: 'votes for complete logs', page: ELECTIONS },
-    { id: 'figure-8', title: 'Figure 8', rule: 'commit on quorum', page: THE_LOG },
-    { id: 'lost-disk', title: 'A lost disk', rule: 'one vote a term', page: ELECTIONS },
+    { id: 'split-vote', title: 'A split vote', rule: 'one vote a term', page: INVARIANTS },
+    { id: 'cut-off', title: 'A leader cut off', rule: 'log matching', page: INVARIANTS },
+    { id: 'three-against-two', title: 'Three against two', rule: 'commit on quorum', page: INVARIANTS },
+    { id: 'stale-log', title: 'A stale candidate', rule: 'votes for complete logs', page: INVARIANTS },
+    { id: 'figure-8', title: 'Figure 8', rule: 'commit on quorum', page: INVARIANTS },
+    { id: 'lost-disk', title: 'A lost disk', rule: 'one vote a term', page: INVARIANTS },
   ],
   'Growing a cluster': [
-    { id: 'growth', title: 'Adding servers', rule: 'one configuration history', page: READS_AND_MEMBERS },
+    { id: 'growth', title: 'Adding servers', rule: 'one configuration history', page: INVARIANTS },
     {
       id: 'many-groups',
       title: 'Many groups',
       rule: 'where replicas go',
       page: 'reference/placement.html#where-replicas-go',
     },
-    { id: 'split', title: 'A split under load', rule: 'one owner per vShard', page: READS_AND_MEMBERS },
+    { id: 'split', title: 'A split under load', rule: 'one owner per vShard', page: INVARIANTS },
   ],
 };
 

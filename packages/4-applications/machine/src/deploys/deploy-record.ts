@@ -28,7 +28,7 @@ export interface DeployRecord {
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
   /** The digest of the code of the last releases, each with the number of its first deploy. */
   readonly digests?: readonly (readonly [digest: number, deploy: number])[];
-  /** The first deploys of the releases that members have gone back from, or have left after a withdrawal. */
+  /** The first deploys of the releases that members have gone back from, that were withdrawn, or that most never had. */
   readonly takenBack?: readonly number[];
   /** For a typed machine: the names of its commands. */
   readonly commands?: readonly string[];
@@ -148,7 +148,10 @@ export function withDeploy(
   ].slice(-RELEASES_MAX);
   const [, left = 0] = record?.firstDeploys.find(([id]) => id === record.members[member]?.release) ?? [];
   const isLeftBehind = wasWithdrawn || left > (revertedTo({ digests }, firstDeploy) ?? firstDeploy);
-  const takenBack = new Set([...(record?.takenBack ?? []), ...(isLeftBehind ? [left] : [])]);
+  // The members of a release may have been removed or replaced, so that none has gone back from it.
+  const base = record !== undefined && isNewDeploy(record, release) ? baseOf(record) : Infinity;
+  const skipped = record?.firstDeploys.map(([, each]) => each).filter((each) => each > base) ?? [];
+  const takenBack = new Set([...(record?.takenBack ?? []), ...skipped, ...(isLeftBehind ? [left] : [])]);
   takenBack.delete(firstDeploy);
   return {
     deploy,

@@ -92,6 +92,21 @@ test.for<[string, string, number[], number]>([
   expect(baseOf(record!)).toBe(base);
 });
 
+test.for<[string, string, number[] | undefined]>([
+  ['two whole deploys', '111 222 333', undefined],
+  ['a member went back', '111 2 1', [2]],
+  ['a release that one member had is skipped, as when that member was replaced', '111 2 -3', [2]],
+  ['a skipped release is deployed again', '111 2 -3 --2', undefined],
+])('after %s (%s), the releases that count as taken back are %j', ([, deploys, takenBack]) => {
+  let record: DeployRecord | undefined;
+  for (const round of deploys.split(' '))
+    for (const [at, id] of round.split('').entries()) {
+      const release = { id: Number(id), schema: 1, migrations: [], functions: [] };
+      if (id !== '-') record = withDeploy(record, release, { member: at + 1, members: [1, 2, 3] });
+    }
+  expect(record!.takenBack).toEqual(takenBack);
+});
+
 test('once no member has its earlier id, a program that comes back is a deploy like any other', () => {
   const deploy = (record: DeployRecord | undefined, id: number, formerIds: number[] = []) =>
     withDeploy(record, { id, formerIds, schema: 1, migrations: [], functions: [] }, { member: 1, members: [1] });

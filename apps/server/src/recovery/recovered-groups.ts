@@ -24,7 +24,11 @@ export async function groupsIn(dataFolder: string, catalog: Catalog): Promise<Re
   const disk = nodeDisk(dataFolder, () => Promise.resolve());
   const folders = {
     own: (group: number) => join(dataFolder, 'machines', `group-${group}`),
-    empty: () => disk.removeFolder(copy).then(() => copy),
+    async empty(group: number, keepsEarlier: boolean) {
+      const folder = join(copy, String(group));
+      await disk.removeFolder(keepsEarlier ? folder : copy);
+      return folder;
+    },
   };
   keepTenantsForRecovery(groups, disk);
   return { groups, folders, [Symbol.asyncDispose]: () => disk.removeFolder(copy) };

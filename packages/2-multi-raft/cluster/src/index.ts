@@ -65,7 +65,7 @@ export type { CommandCallOptions } from './host/session/keyed-command.js';
 export type { CallOptions } from './host/session/retries.js';
 export type { SessionExpiryOptions } from './host/session/session-expiry.js';
 export { decodeSessionResult } from './host/session/session-result.js';
-export { SessionStateMachine } from './host/session/session-state-machine.js';
+export { SessionStateMachine } from './control-plane/split/session-state-machine.js';
 export type { SessionLimits } from './host/session/session-table.js';
 export type { SnapshotOptions } from './host/snapshot/snapshot-options.js';
 export type { SnapshotPolicy } from './host/snapshot/snapshot-policy.js';

@@ -44,7 +44,7 @@ export type { WriteBudget } from './host/group/write-budget.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
-export { isThenable } from './host/group/machine-turns.js';
+export { innerOf, isThenable } from './host/group/machine-turns.js';
 export {
   applyAtOnce,
   applyChecked,
@@ -100,13 +100,17 @@ export { encodeJointEnvelope } from './host/session/joint-envelope.js';
 export { decodeSessionResult, okResult } from './host/session/session-result.js';
 export type { PartialSnapshots, RunningAhead } from './host/running-ahead.js';
 export { resultKnownTo, SessionLayer } from './host/session/session-layer.js';
-export { withoutSessions } from './host/session/session-state-machine.js';
+export { withoutSessions } from './host/session/keyed-session-layer.js';
 export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';
 export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';
 export { Semaphore } from './host/async/task-queues.js';
 export { gateRefusal } from './control-plane/metadata/serving-gate.js';
 export type { ProgramNeeds } from './control-plane/node/program-needs.js';
+export { DiskSplits } from './control-plane/split/disk-splits.js';
+export { type ChildCopy, type CopyTarget, type DiskForks, diskForksOf } from './control-plane/split/disk-forks.js';
+export type { Deletion } from './control-plane/split/disk-forks.js';
+export { copyAtOnce } from './control-plane/split/whole-copy.js';
 export { SessionExpiry } from './host/session/session-expiry.js';
 // The public names too, so that a file needs only one import of this package.
 export * from './index.js';

@@ -71,7 +71,7 @@ const routing = initialRoutingTable({ nodes: [1], dataGroups: 1, replicationFact
 const counters = { index: 9, replicationFactor: 3, epoch: 4, epochTerm: 5 };
 const founded = { ...EMPTY_METADATA, ...counters, clusterId, routing, targets: routing.groups };
 const groups = [{ group: 2, writes: 3, reads: 4, bytes: 5, canFork: true, isShortOfMemory: false }];
-const load = { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, requests: [6], unused: true };
+const load = { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, requests: [6], splitsOnDisk: true };
 const healthy = { stopped: [], freezes: 0, cannotWrite: false };
 const withoutCopies = {
   otherDiskBytes: 0,

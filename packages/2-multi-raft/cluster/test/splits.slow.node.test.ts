@@ -4,7 +4,7 @@ import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { SessionStateMachine, type StateMachine } from '../src/index.js';
 import { ClusterRecovery } from '../src/internal.js';
-import { copyOfSessionStateMachine } from './second-copy.js';
+import { copyOfKeyedSessionLayer } from './second-copy.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
@@ -54,7 +54,7 @@ test('a state machine with fork is split, and every node reports it', async () =
 });
 
 test('a SessionStateMachine from a second copy of the package is split too', async () => {
-  const Copy = await copyOfSessionStateMachine();
+  const Copy = await copyOfKeyedSessionLayer();
   const { world, nodes } = await started((machine) => new Copy(machine));
   await world.settle(nodes[2]!.node.split(1));
   await world.virtual.advance(1_000);

@@ -37,6 +37,8 @@ export function keepTenants(groups: KvGroups, runtime: Runtime, options: TenantO
     pause: () => turn(runtime),
     released: (path) => databases.forEach(({ runner }) => runner.release(path)),
     changing: (key) => handler.started?.followed.changing(key),
+    // Not at once: the entries of this batch are still being applied.
+    forked: () => runtime.nextTurn(() => handler.started?.followed.polls.tick()),
   };
   stores.wrapWith((keys, group) => {
     const tenants = new TenantMachine(keys, host);

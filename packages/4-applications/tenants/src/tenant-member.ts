@@ -5,7 +5,7 @@ import { headKeyOf } from '@flotilla/protocol/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import { databaseOf, headOfTenant, publicKeyOf } from './format/tenant-record.js';
+import { databaseOf, publicKeyOf, vshardOfTenant } from './format/tenant-record.js';
 import type { TenantRunner } from './leader/runner.js';
 import type { Replicas } from './replica/replicas.js';
 
@@ -29,7 +29,7 @@ export interface DatabaseMember extends TenantMember, Pick<DeployMember, 'reques
 }
 
 export function groupOf(node: ClusterNode, key: string): number {
-  return groupOfVshard(node.routing(), vshardOfKey(headOfTenant(key))) ?? 0;
+  return groupOfVshard(node.routing(), vshardOfTenant(key)) ?? 0;
 }
 
 /** The same for the sender of a message, which may be the instance of a typed machine. */

@@ -8,11 +8,13 @@ import {
   databaseSubject,
   deploySubject,
   diskSubject,
+  engineSplitSubject,
   kvSubject,
   machineDeploySubject,
   mistakeSubject,
   searchSubject,
   shopSubject,
+  tenantSplitSubject,
   tenantSubject,
   warehouseSubject,
 } from '@flotilla/simulator/internal';
@@ -67,7 +69,9 @@ export type SubjectName =
   | 'disk'
   | 'async-disk'
   | 'async-memory'
+  | 'engine-splits'
   | 'tenants'
+  | 'tenant-splits'
   | 'deploys'
   | 'mistakes'
   | 'canary'
@@ -85,7 +89,9 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   disk: diskSubject,
   'async-disk': (): Subject => asynchronousSubject('disk'),
   'async-memory': (): Subject => asynchronousSubject('memory'),
+  'engine-splits': engineSplitSubject,
   tenants: tenantSubject,
+  'tenant-splits': tenantSplitSubject,
   deploys: deploySubject,
   mistakes: mistakeSubject,
   canary: canarySubject,

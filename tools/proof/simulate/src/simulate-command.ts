@@ -48,7 +48,7 @@ export function withPlanFlags(command: Command): Command {
   return command
     .option(
       '--subject <subject>',
-      'kv, the key-value store (default); machine, a typed state machine; bank, one that moves money; backups of such a bank; shop, an order saga; search, indexes; disk, a machine on disk; tenants, with real SQLite; deploys of their releases; mistakes that a team takes back; canary, a release that is held and withdrawn; machine-deploys, the releases of a typed machine; or databases, beside keys, locks and a machine',
+      'kv, the key-value store (default); machine, a typed state machine; bank, one that moves money; backups of such a bank; shop, an order saga; search, indexes; disk, a machine on disk; tenants, with real SQLite; engine-splits and tenant-splits, whose groups keep being split; deploys of their releases; mistakes that a team takes back; canary, a release that is held and withdrawn; machine-deploys, the releases of a typed machine; or databases, beside keys, locks and a machine',
       subjectName,
     )
     .option('--mode <mode>', 'safety or liveness (default: chosen by each seed)', mode)

@@ -17,8 +17,6 @@ export interface RunningAhead {
   readonly hasLongWork: boolean;
   /** Counts the entries that it has applied to files. A short one may stand for much work. */
   readonly fileEntries: number;
-  /** True if its group must not be split, although it has `fork` for the splits from before. */
-  readonly refusesSplits: boolean;
 }
 
 /**

@@ -9,6 +9,8 @@ export interface Command {
   readonly index: number;
   readonly term: number;
   readonly data: Uint8Array;
+  /** The vShard of the key that a member's `call` has named. Undefined for a command that was proposed without one. */
+  readonly vshard?: number | undefined;
 }
 
 /** A state pinned at one applied index: later commands do not change what it reads. */
@@ -112,8 +114,8 @@ export interface StateMachine {
   snapshot(): PinnedSnapshot;
   /**
    * Removes these vShards from the state and returns their state in the form that `restore` reads. Called between two
-   * commands, on every replica at the same index. Optional: a group can be split only if its state machine has `fork`
-   * and is wrapped in a `SessionStateMachine`.
+   * commands, on every replica at the same index. Optional: a group in memory can be split only if its state machine
+   * has `fork` and is wrapped in a `SessionStateMachine`.
    */
   fork?(split: Split): ForkedState;
   /**
@@ -170,6 +172,12 @@ export interface StateMachine {
   checkpoint?(record: Uint8Array): Promise<void>;
   /** Closes the files, also after `open` has failed. It must not store what was applied since the last checkpoint. */
   close?(): Promise<void>;
+  /**
+   * Deletes a bounded part of the data of one vShard, and returns whether more is left. It is called between batches,
+   * for a vShard that belongs to another group, and its effect is stored by the next checkpoint. Optional: with it, the
+   * groups of a machine on disk can be split. All data must then belong to vShards, and a command may touch only its own.
+   */
+  dropVshard?(vshard: number): boolean | PromiseLike<boolean>;
   /** @internal `apply` never changes the bytes of a command, so it needs no copies. */
   readonly leavesCommandsUnchanged?: true;
   /** @internal */

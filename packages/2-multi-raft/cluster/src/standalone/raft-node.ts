@@ -12,7 +12,7 @@ import { refuseOption } from '../host/options/option-checks.js';
 import { CALL_OPTIONS, type CommandCallOptions } from '../host/session/keyed-command.js';
 import type { CallOptions } from '../host/session/retries.js';
 import { decodeSessionResult } from '../host/session/session-result.js';
-import { SessionStateMachine } from '../host/session/session-state-machine.js';
+import { KeyedSessionLayer } from '../host/session/keyed-session-layer.js';
 import type { Applicant } from './group-admission.js';
 import { GroupCalls } from './group-calls.js';
 import { openGroupFolder, saveRoster } from './group-folder.js';
@@ -129,7 +129,7 @@ export class RaftNode extends StandaloneNode {
       log: folder?.log ?? (log as LogEngine),
       claimed: [GROUP],
       snapshots: storage?.snapshots ?? (snapshots as SnapshotStore),
-      stateMachine: () => (exactlyOnce ? new SessionStateMachine(stateMachine) : stateMachine),
+      stateMachine: () => (exactlyOnce ? new KeyedSessionLayer(stateMachine) : stateMachine),
       specs: [{ group: GROUP, incarnation: 0, founders: roster?.founders.includes(id) ? roster.founders : undefined }],
       replicas: folder?.replicas,
       folders: folder?.folders,

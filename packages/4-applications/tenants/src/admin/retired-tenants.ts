@@ -20,6 +20,7 @@ export async function removeRetiredTenant(
   const replica = await replicas.caughtUp(node, group, signal);
   await node.readIndex(group, { signal });
   if (replica.large.isUnfinished(key)) await proposer.finish(replica, key);
+  replica.directory.checkOwns(key);
   const known = session && replicas.knownResult(group, session);
   if (known !== undefined) return known;
   const record = replica.directory.get(key);

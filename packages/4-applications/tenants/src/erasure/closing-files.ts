@@ -1,7 +1,9 @@
 import type { MissedReplica } from '@flotilla/cluster/internal';
 import { delay } from '@flotilla/runtime';
 import { tenantName } from '../format/tenant-errors.js';
+import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { ServedDatabase } from '../served-database.js';
+import { leftFoldersOf } from '../split/files-of-vshards.js';
 import { groupOf, type TenantMember } from '../tenant-member.js';
 
 /** An erasure waits this long for the calls that are running, and looks this often (ms). */
@@ -9,7 +11,7 @@ const CLOSING_MS = { most: 30_000, pause: 20 };
 
 /**
  * The WAL of an open tenant has no name, and keeps the rows that its commands have deleted. Resolves to the replicas
- * that still have such files, or the pages that a backup needs.
+ * that still have such files, the pages that a backup needs, or the frozen files of a split.
  */
 export async function closeFiles(
   { node, runtime, replicas }: TenantMember,
@@ -18,7 +20,10 @@ export async function closeFiles(
 ): Promise<readonly MissedReplica[]> {
   const begun = runtime.now();
   const earlier = (): string[] => databases.flatMap((each) => each.runningSince(begun)).map(({ key }) => key);
-  const isClosing = (): boolean => earlier().length > 0 || databases.some(({ runner }) => runner.isReleasing === true);
+  const splitting = (): TenantReplica[] =>
+    replicas.all().filter(({ files, directory }) => leftFoldersOf(files, directory.store.splits).length > 0);
+  const isClosing = (): boolean =>
+    earlier().length + splitting().length > 0 || databases.some(({ runner }) => runner.isReleasing === true);
   for (const { runner } of databases) runner.release('');
   while (isClosing() && runtime.now() < begun + CLOSING_MS.most) await delay(runtime, CLOSING_MS.pause, signal);
   const running = [...earlier(), ...databases.flatMap(({ operations }) => operations.stuck.keys)].map((key) => ({
@@ -28,6 +33,7 @@ export async function closeFiles(
   const keeping = replicas.all().filter(({ kept }) => !kept.isEmpty);
   return [
     ...running,
+    ...splitting().map(({ group }) => ({ group, reason: 'it still has the files of tenants that a split has moved' })),
     ...keeping.map(({ group }) => ({ group, reason: 'a running backup needs earlier pages of its tenants' })),
   ];
 }

@@ -1,6 +1,6 @@
 // A full-text index keeps the words of a deleted row until it merges its parts, which may never happen.
 import { decodeSessionResult } from '@flotilla/cluster/internal';
-import { invariant, shown, toFlotillaError } from '@flotilla/errors/internal';
+import { invariant, notReady, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { decodeReply, isReturned, settle } from '@flotilla/machine-format/internal';
 import { decodeAnswer } from '@flotilla/protocol/internal';
 import { tenantName } from '../format/tenant-errors.js';
@@ -21,13 +21,14 @@ export async function eraseFullText(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { directory } = await replicas.caughtUp(node, group, signal);
-  const missed = [];
+  const [missed, { splits }] = [[] as string[], directory.store];
   for (const [key] of directory.allOf(database)) {
     signal.throwIfAborted();
     operations.checkLeads(group);
     const reason = await purge(queues, { group, key });
     if (reason !== undefined) missed.push(`${tenantName(key)}: ${reason}`);
   }
+  if (directory.store.splits !== splits) throw notReady(`group ${group} is being split`);
   return (
     missed[0] &&
     `deleted words may remain in the full-text indexes of ${missed.length} of its tenants, such as ${missed[0]}`

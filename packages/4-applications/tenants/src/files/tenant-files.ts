@@ -3,6 +3,9 @@ import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { pathsOf, type TenantPaths } from './tenant-paths.js';
 import { type PageWrite, writePages } from './write-pages.js';
 
+/** Hears of a change of a file. It must not throw. @param write Undefined if the whole file is new, or gone */
+type FilesWatcher = (key: string, write: PageWrite | undefined) => void;
+
 /** The files of the tenants of one replica. It knows which of them need a sync, and which may be damaged. */
 export class TenantFiles {
   readonly disk: TenantDisk;
@@ -13,6 +16,7 @@ export class TenantFiles {
   readonly #wrongPages = new Map<string, Set<number>>();
   /** The tenants that must be checked whole. */
   readonly #doubted: Set<string>;
+  readonly #watchers = new Set<FilesWatcher>();
 
   /** @param groupFolder That of the replica */
   constructor(disk: TenantDisk, groupFolder: string, doubted: Iterable<string>) {
@@ -26,7 +30,13 @@ export class TenantFiles {
     return pathsOf(this.folder, key);
   }
 
+  watch(watcher: FilesWatcher): Disposable {
+    this.#watchers.add(watcher);
+    return { [Symbol.dispose]: () => void this.#watchers.delete(watcher) };
+  }
+
   write(key: string, write: PageWrite): void {
+    for (const watcher of this.#watchers) watcher(key, write);
     const paths = this.pathsOf(key);
     const { keptPages, pages } = write;
     this.#unsynced.add(paths.file);
@@ -44,6 +54,7 @@ export class TenantFiles {
   }
 
   remove(key: string): void {
+    for (const watcher of this.#watchers) watcher(key, undefined);
     const paths = this.pathsOf(key);
     this.disk.remove(paths.file);
     this.disk.remove(paths.checksums);
@@ -65,6 +76,7 @@ export class TenantFiles {
 
   /** The files of a tenant were written in another way than by `write`. */
   rewritten(key: string): void {
+    for (const watcher of this.#watchers) watcher(key, undefined);
     const paths = this.pathsOf(key);
     this.#unsynced.add(paths.file).add(paths.checksums);
     this.#renamed(paths);

@@ -27,3 +27,8 @@ export function fileNameOf(key: string): string {
   if (key === NO_KEY) return '_';
   return key.replaceAll(/[^a-z0-9-]/gu, (other) => toHex(utf8Encode(other)).replaceAll(/../g, '_$&'));
 }
+
+/** The reverse of `fileNameOf`. */
+export function keyOfFileName(name: string): string {
+  return name === '_' ? NO_KEY : decodeURIComponent(name.replaceAll('_', '%'));
+}

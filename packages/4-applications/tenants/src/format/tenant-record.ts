@@ -15,6 +15,7 @@ import {
   qualifiedKey,
   toOneByteString,
 } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 
 /** Escaped, such a key still fits into the name of a file. */
 const KEY_BYTES_MAX = 80;
@@ -82,6 +83,10 @@ export function databaseOf(qualified: string): string {
 export function headOfTenant(qualified: string): string {
   const { database, key } = partsOfQualifiedKey(qualified);
   return headKeyOf(key === NO_KEY ? undefined : key, database);
+}
+
+export function vshardOfTenant(qualified: string): number {
+  return vshardOfKey(headOfTenant(qualified));
 }
 
 /** Most keys need no escaping, in the store or as the name of a file. */

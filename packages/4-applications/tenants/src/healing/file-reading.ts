@@ -59,6 +59,7 @@ export class FileReading implements Disposable {
   step(): CopyStep {
     const [replica, key] = [this.#replica, this.#key];
     checkOpen(replica);
+    replica.directory.checkOwns(key);
     if (this.#isLost) return { kind: 'forgotten' };
     const { file: path } = replica.files.pathsOf(key);
     using file = replica.files.disk.open(path);

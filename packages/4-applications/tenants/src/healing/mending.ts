@@ -128,6 +128,7 @@ export class Mending {
   async #readWhole(replica: TenantReplica, key: string, pace: (bytes: number) => Promise<void>): Promise<boolean> {
     const { runtime, signal } = this.#member;
     const pause = (): Promise<void> => delay(runtime, UNFINISHED_PAUSE_MS, signal);
+    if (replica.directory.hasLeft(key)) return (replica.files.trust(key), true);
     using reading = new FileReading(replica, key);
     let step = reading.step();
     for (; step.kind === 'pieces' && step.record === undefined; step = reading.step())

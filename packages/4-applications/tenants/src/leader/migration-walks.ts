@@ -61,7 +61,10 @@ export class MigrationWalks {
     this.#walks.delete(id);
     await ended;
     const routing = node.routing();
-    const finished = [...Array(VSHARD_COUNT).keys()].filter((vshard) => groupOfVshard(routing, vshard) === group);
+    // The child of a split has a walk of its own. The routing may not name it yet.
+    const { splits } = this.#member.replicas.require(group).directory.store;
+    const isOwn = (vshard: number): boolean => groupOfVshard(routing, vshard) === group && !splits.hasLeft(vshard);
+    const finished = [...Array(VSHARD_COUNT).keys()].filter(isOwn);
     return {
       checked,
       migrated,
@@ -86,7 +89,10 @@ export class MigrationWalks {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);
       if (!this.#parts.operations.mustMigrate({ record, wanted })) continue;
-      const refusal = await this.#inSlot(() => this.#migrate(group, key, wanted));
+      const refusal = await this.#inSlot(() => this.#migrate(group, key, wanted)).catch((error: unknown) => {
+        if (!replica.directory.hasLeft(key)) throw error;
+      });
+      if (replica.directory.hasLeft(key)) continue;
       if (refusal === undefined) progress.migrated++;
       else if (progress.failed++ === 0) progress.firstFailure = messageOf(refusal);
     }

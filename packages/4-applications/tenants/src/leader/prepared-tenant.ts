@@ -18,7 +18,8 @@ export function instanceOf({ group, key, replica }: Pick<PreparedTenant, 'group'
 }
 
 export function isUnchanged({ replica, key, record }: PreparedTenant): boolean {
-  return replica.isOpen && replica.directory.get(key)?.version === record?.version;
+  const { isOpen, directory } = replica;
+  return isOpen && !directory.hasLeft(key) && directory.get(key)?.version === record?.version;
 }
 
 export function changedMeanwhile(): Error {

@@ -96,6 +96,7 @@ export class TenantOperations {
       });
     }
     checkOpen(replica);
+    replica.directory.checkOwns(key);
     if (replica.directory.hasInstanceAt(key)) throw nameOfMachine(this.#member.database);
     return { group, key, replica, record: replica.directory.get(key), wanted };
   }

@@ -10,6 +10,7 @@ import {
   storedKeyOfTenant,
   tenantOfStoredKey,
   type TenantRecord,
+  vshardOfTenant,
 } from '../format/tenant-record.js';
 
 /** Sums over the records of one database in a group. */
@@ -45,11 +46,36 @@ export class Directory {
     this.#counts = copyOf(totals);
   }
 
+  /** Undefined also for a tenant that has left. */
   get(key: string): TenantRecord | undefined {
-    const { store } = this.#keys;
-    if (this.#last?.key !== key || this.#last.revision !== store.revision)
-      this.#last = { key, revision: store.revision, record: recordIn(store.latest(storedKeyOfTenant(key))?.value) };
+    const { revision } = this.#keys.store;
+    if (this.#last?.key !== key || this.#last.revision !== revision)
+      this.#last = { key, revision, record: recordIn(this.#latest(key)?.value) };
     return this.#last.record;
+  }
+
+  /** The store keeps the keys that have left for a while. */
+  #latest(key: string): ReturnType<KvStore['latest']> {
+    return this.hasLeft(key) ? undefined : this.#keys.store.latest(storedKeyOfTenant(key));
+  }
+
+  /** Whether a split has given the vShard of a tenant to another group. */
+  hasLeft(key: string): boolean {
+    const { splits } = this.#keys.store;
+    return !splits.isEmpty && splits.hasLeft(vshardOfTenant(key));
+  }
+
+  /** A tenant that has left would seem to be missing. @throws {FlotillaError} WrongOwner */
+  checkOwns(key: string): void {
+    if (this.hasLeft(key)) throw this.#keys.store.splits.refusal(vshardOfTenant(key));
+  }
+
+  /** Call it after the fork of the store. */
+  forked(): void {
+    const { databases } = this;
+    this.#last = undefined;
+    this.#counts.clear();
+    for (const database of databases) this.include(database);
   }
 
   /** Whether the key of a missing tenant has the instance of a typed machine. */
@@ -73,7 +99,7 @@ export class Directory {
 
   /** The revision of a tenant's last change; 0 if it is missing. */
   revisionOf(key: string): number {
-    return this.#keys.store.latest(storedKeyOfTenant(key))?.mod ?? 0;
+    return this.#latest(key)?.mod ?? 0;
   }
 
   /** The names of those that have tenants in this group. */

@@ -5,7 +5,6 @@
 // same as before, and is otherwise checked, and fetched if need be.
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { pathsOf } from '../files/tenant-paths.js';
-import type { Directory } from './directory.js';
 import type { TenantReplica } from './tenant-replica.js';
 
 /** By key, the versions of the tenants whose files a replica takes to be right. */
@@ -27,10 +26,10 @@ export function moveTenant(disk: TenantDisk, key: string, from: string, to: stri
   }
 }
 
-/** Removes the files of all tenants without a record. Returns the folders that have changed. */
-export function removeOthers(disk: TenantDisk, tenants: string, directory: Directory): string[] {
+/** Removes the files of all other tenants than these. Returns the folders that have changed. */
+export function removeOthers(disk: TenantDisk, tenants: string, keys: Iterable<string>): string[] {
   const wanted = new Set<string>();
-  for (const [key] of directory.all()) {
+  for (const key of keys) {
     const { file, checksums } = pathsOf(tenants, key);
     wanted.add(file).add(checksums);
   }

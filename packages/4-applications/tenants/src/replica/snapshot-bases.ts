@@ -3,7 +3,6 @@
 import { varint } from '@flotilla/bytes/internal';
 import {
   type ClusterNode,
-  hasDatabases,
   type MemberServices,
   peersOf,
   RequestId,
@@ -27,10 +26,6 @@ export class SnapshotBases {
   start(node: ClusterNode, ownBase: (group: number) => number): void {
     this.#node = node;
     (servicesOf(node) as MemberServices).serveRequests(ASK_BASE, async (group) => ownBase(group));
-  }
-
-  get hasDatabases(): boolean {
-    return this.#node !== undefined && hasDatabases(this.#node);
   }
 
   async of(peer: number, group: number): Promise<number> {

@@ -91,7 +91,9 @@ export class SnapshotReceiver {
       moveTenant(disk, key, this.#incoming, files.folder);
       files.needSync([files.pathsOf(key).folder, files.folder]);
     }
-    files.needSync(removeOthers(disk, files.folder, received.directory));
+    const frozen = [...this.#shapes.keys()].filter((key) => received.directory.hasLeft(key));
+    const recorded = Array.from(received.directory.all(), ([key]) => key);
+    files.needSync(removeOthers(disk, files.folder, [...recorded, ...frozen]));
     return files;
   }
 

@@ -6,7 +6,8 @@ import type { TenantFiles } from '../files/tenant-files.js';
 import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { encodeFrames, framesOfDatabases, type SnapshotFrame } from '../format/snapshot-frames.js';
-import { keyAfterTenant, recordsPrefixOf, tenantOfStoredKey } from '../format/tenant-record.js';
+import { keyAfterTenant, recordsPrefixOf, tenantOfStoredKey, vshardOfTenant } from '../format/tenant-record.js';
+import { leftFoldersOf, tenantsInFolder } from '../split/files-of-vshards.js';
 import type { TenantReplica } from './tenant-replica.js';
 
 const PIECE_PAGES = 64;
@@ -26,17 +27,21 @@ export function pinSnapshot(
   base: number,
 ): PinnedSnapshot {
   const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
-  const [contents, { databases }] = [store.pinContents(), directory];
+  const [contents, { databases }, { splits }] = [store.pinContents(), directory, store];
   // A checkpoint removes the file of a change that has ended. An open file can still be read.
   const staged = largeChanges.map((change) => files.disk.open(large.pathOf(change)));
   function* frames(): Generator<SnapshotFrame, void, undefined> {
     if (base > 0) yield { kind: 'partial' };
     yield* framesOfDatabases(databases);
     // A large change goes on writing its file after it has changed the record.
+    const hasLeft = (key: string): boolean => !splits.isEmpty && splits.hasLeft(vshardOfTenant(key));
     const changing = new Set(largeChanges.map(({ key }) => key));
     for (const database of databases)
       for (const { key, revision } of tenantsIn(contents, recordsPrefixOf(database)))
-        if (revision > base || changing.has(key)) yield* framesOfTenant(files, key);
+        if ((revision > base || changing.has(key)) && !hasLeft(key)) yield* framesOfTenant(files, key);
+    // A voter that gets the fork in this snapshot founds the child from these.
+    for (const folder of leftFoldersOf(files, splits))
+      for (const key of tenantsInFolder(files, folder)) yield* framesOfTenant(files, key);
     for (const [at, change] of largeChanges.entries()) yield* framesOfChange(staged[at], change);
     yield { kind: 'end', largeChanges };
   }

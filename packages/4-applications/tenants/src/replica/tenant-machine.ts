@@ -1,12 +1,17 @@
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import type { Erasable, PartialSnapshots, RunningAhead } from '@flotilla/cluster/internal';
+import { type Erasable, innerOf, type PartialSnapshots, type RunningAhead } from '@flotilla/cluster/internal';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
 import type { Split } from '@flotilla/routing';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { TenantFiles } from '../files/tenant-files.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
+import { encodeFrames, FrameReader } from '../format/snapshot-frames.js';
 import { decodeEntry, isTenantEntry } from '../format/tenant-entry.js';
+import { vshardOfTenant } from '../format/tenant-record.js';
+import { leftFoldersOf } from '../split/files-of-vshards.js';
+import type { IsCopied } from '../split/tenant-copy.js';
+import { TenantForks } from '../split/tenant-forks.js';
 import { readCheckpoint, writeCheckpoint } from './checkpoint-file.js';
 import { Directory, NO_TENANTS } from './directory.js';
 import { LargeChanges } from './large-changes.js';
@@ -17,6 +22,9 @@ import { TenantReplica } from './tenant-replica.js';
 
 /** The result of an entry that was applied has no bytes. */
 const [APPLIED, OUTDATED] = [new Uint8Array(0), Uint8Array.of(1)];
+
+/** The records that one step of a measurement reads. */
+const RECORDS_PER_STEP = 512;
 
 /** What the state machines of one member share. */
 export interface FileHost {
@@ -31,6 +39,8 @@ export interface FileHost {
   readonly released: (path: string) => void;
   /** Hears of each entry of a tenant. */
   readonly changing: (key: string) => void;
+  /** Hears that tenants have left a group. */
+  readonly forked?: () => void;
 }
 
 /**
@@ -42,12 +52,24 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   readonly leavesCommandsUnchanged = true;
   readonly erasable: Erasable = this;
   readonly runningAhead: RunningAhead = this;
+  readonly diskForks: TenantForks = new TenantForks({
+    parent: () => this.#opened(),
+    opened: () => this.replica,
+    folderOf: (child) => (innerOf(child) as TenantMachine).#opened().folder,
+    async adopt(child, held, isCopied) {
+      const machine = innerOf(child) as TenantMachine;
+      machine.#isCopied = isCopied;
+      await child.restore(held).finally(() => (machine.#isCopied = undefined));
+    },
+  });
   fileEntries = 0;
   readonly #keys: KvStateMachine;
   readonly #host: FileHost;
   #replica: TenantReplica | undefined;
   /** That of the snapshot that is being pinned. */
   #base = 0;
+  /** Set while a child gets the store for the files that were copied into its folder. */
+  #isCopied: IsCopied | undefined;
   /** The files whose last checkpoint is still running, or has failed. It has taken the paths that need a sync. */
   readonly #withOpenCheckpoint = new WeakSet<TenantFiles>();
 
@@ -204,6 +226,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const before = this.#opened();
+    if (this.#isCopied !== undefined) return await this.#adoptFork(before, chunks, this.#isCopied);
     // The snapshot may follow the removal of a tenant that this server's log still has.
     const address = {
       group: before.group,
@@ -215,26 +238,62 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     );
   }
 
-  get refusesSplits(): boolean {
-    return this.#hasFiles || this.#host.bases?.hasDatabases === true;
+  /** A tenant whose copy differs from its record is fetched from another replica of the child, as after any damage. */
+  async #adoptFork(before: TenantReplica, chunks: AsyncIterable<Uint8Array>, isCopied: IsCopied): Promise<void> {
+    const reader = await FrameReader.of(chunks);
+    const first = await reader.next();
+    if (first.kind === 'databases') await reader.next();
+    await this.#keys.restore(reader.store());
+    const directory = new Directory(this.#keys, NO_TENANTS);
+    for (const database of first.kind === 'databases' ? first.names : []) directory.include(database);
+    const doubted = [...directory.all()].flatMap(([key, record]) => (isCopied(key, record) ? [] : [key]));
+    this.#adopt(before, { directory, largeChanges: [], doubted });
   }
 
   get #hasFiles(): boolean {
-    return this.#replica !== undefined && (!this.#replica.directory.isEmpty || this.#replica.large.all.length > 0);
+    const { directory, large, files } = this.#opened();
+    return !directory.isEmpty || large.all.length > 0 || leftFoldersOf(files, directory.store.splits).length > 0;
   }
 
-  /** For the splits from before its cluster had databases. */
+  /** The forked state is a snapshot without files, which names its databases. The files stay, frozen. */
   fork(split: Split): ForkedState {
-    invariant(!this.#hasFiles, 'no group is split after it has got its first tenant');
-    return this.#keys.fork(split);
+    const replica = this.#opened();
+    const { databases: names } = replica.directory;
+    try {
+      replica.freeze(split.vshards);
+    } catch (error) {
+      // A file may have half of a change.
+      replica.close();
+      throw error;
+    }
+    const store = this.#keys.fork(split);
+    replica.directory.forked();
+    this.#host.forked?.();
+    // A member that keeps no files can restore only a plain store.
+    if (names.length === 0) return store;
+    return {
+      async *read() {
+        yield* encodeFrames([
+          { kind: 'databases', names },
+          { kind: 'end', largeChanges: [] },
+        ]);
+        yield* store.read();
+      },
+      release: () => store.release(),
+    };
   }
 
-  prepareFork(split: Split): boolean {
-    return this.#keys.prepareFork(split);
-  }
-
-  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
-    return this.#keys.vshardSizes();
+  *vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+    yield* this.#keys.vshardSizes();
+    let [sizes, records] = [new Map<number, number>(), 0];
+    for (const [key, { pages }] of this.#opened().directory.all()) {
+      const vshard = vshardOfTenant(key);
+      sizes.set(vshard, (sizes.get(vshard) ?? 0) + pages * PAGE_BYTES);
+      if (++records % RECORDS_PER_STEP !== 0) continue;
+      yield sizes;
+      sizes = new Map();
+    }
+    yield sizes;
   }
 
   keyspaceSizes(): Iterable<ReadonlyMap<number, number>> {

@@ -2,6 +2,8 @@ import { invariant } from '@flotilla/errors';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
+import { vshardOfTenant } from '../format/tenant-record.js';
+import { foldersOfVshards } from '../split/files-of-vshards.js';
 import type { Directory } from './directory.js';
 import { KeptFiles } from './kept-files.js';
 import type { LargeChanges } from './large-changes.js';
@@ -81,6 +83,8 @@ export class TenantReplica {
     this.#appliedIndex = index;
     const { key } = entry;
     const { large } = this;
+    // The entry was computed before a fork. The child would never get it.
+    if (this.directory.hasLeft(key)) return false;
     if (entry.kind === 'stage') return large.stage(key, entry.version, entry.chunk, entry.changes);
     if (entry.kind === 'finish') return this.#finish(key);
     if (large.isUnfinished(key)) return false;
@@ -116,6 +120,17 @@ export class TenantReplica {
         });
         return true;
     }
+  }
+
+  /** Brings the files of the vShards that are about to leave to the state of their records. No entry changes them again. */
+  freeze(vshards: readonly number[]): void {
+    const leaving = new Set(vshards);
+    for (const { key } of this.large.all) {
+      if (!leaving.has(vshardOfTenant(key))) continue;
+      while (this.#finish(key));
+      this.large.end(key);
+    }
+    for (const { path } of foldersOfVshards(this.files, (vshard) => leaving.has(vshard))) this.#released(`${path}/`);
   }
 
   #note({ key, base, record, keptPages }: Change, index: number): void {

@@ -1,10 +1,9 @@
 import { overloaded } from '@flotilla/errors/internal';
 import type { FileUsage } from '@flotilla/kv/internal/endpoint';
 import { TOP_TENANTS_MAX, type TopTenantReport, type TopTenantsQuestion } from '@flotilla/protocol/internal';
-import { vshardOfKey } from '@flotilla/routing';
 import { delay, turn } from '@flotilla/runtime';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { databaseOf, headOfTenant, publicKeyOf } from '../format/tenant-record.js';
+import { databaseOf, publicKeyOf, vshardOfTenant } from '../format/tenant-record.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { groupOf, type TenantMember } from '../tenant-member.js';
 import { CallCounts } from './call-counts.js';
@@ -37,7 +36,7 @@ export class TenantUsage implements FileUsage {
     const [sizes, replica] = [new Map<number, number>(), this.#member.replicas.find(group)];
     if (replica === undefined) return sizes;
     await this.#walk(replica, undefined, signal, (key, bytes) => {
-      const vshard = vshardOfKey(headOfTenant(key));
+      const vshard = vshardOfTenant(key);
       sizes.set(vshard, (sizes.get(vshard) ?? 0) + bytes);
     });
     return sizes;

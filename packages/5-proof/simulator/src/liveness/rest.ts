@@ -1,4 +1,4 @@
-import type { GroupStatus } from '@flotilla/cluster';
+import { diskForksOf, type GroupStatus } from '@flotilla/cluster/internal';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 
@@ -24,6 +24,8 @@ export function unrest(cluster: SimulatedCluster, computers: readonly SimulatedN
     const [split] = running.pendingSplits();
     if (split !== undefined) return `${name} waits for the split of group ${split.parent}`;
     for (const status of running.groupStatuses()) {
+      if (status.stopped === undefined && diskForksOf(running.stateMachine(status.group))?.hasLeftovers === true)
+        return `${name} still has data that has left group ${status.group}`;
       replicas.get(status.group)?.push({ computer: name, nodeId: running.nodeId, status });
     }
   }

@@ -27,7 +27,7 @@ export function withDelays(ledger: StateMachine, runtime: Runtime): StateMachine
     }
     return results;
   };
-  for (const name of ['snapshot', 'checkpoint', 'restore', 'fork'] as const) {
+  for (const name of ['snapshot', 'checkpoint', 'restore', 'fork', 'dropVshard'] as const) {
     const method = ledger[name]?.bind(ledger) as ((argument: unknown) => unknown) | undefined;
     if (method !== undefined) Object.assign(ledger, { [name]: (given: unknown) => (checkAtRest(name), method(given)) });
   }

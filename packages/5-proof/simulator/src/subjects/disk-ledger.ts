@@ -26,7 +26,7 @@ export class DiskLedger implements StateMachine {
   }
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
-    this.#idleDatabase('apply');
+    this.checkIdle('apply');
     return commands.map(({ data }) => utf8Encode(`${this.lines.push(utf8Decode(data))}`));
   }
 
@@ -56,6 +56,10 @@ export class DiskLedger implements StateMachine {
     const database = this.#idleDatabase('checkpoint or restore');
     this.#isSaving = true;
     await database.save(new Map(Object.entries({ lines, record }))).finally(() => (this.#isSaving = false));
+  }
+
+  protected checkIdle(call: string): void {
+    this.#idleDatabase(call);
   }
 
   #idleDatabase(call: string): FileCatalog {

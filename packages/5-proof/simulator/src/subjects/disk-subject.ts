@@ -1,13 +1,21 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import { type CommandCallOptions, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import {
+  type CommandCallOptions,
+  diskForksOf,
+  SessionStateMachine,
+  type StateMachine,
+} from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError, timedOut } from '@flotilla/errors/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import { ExactlyOnce } from '../invariants/session-rules.js';
 import { withDelays } from './delayed-ledger.js';
 import { DiskLedger } from './disk-ledger.js';
+import { withFrequentSplits } from './frequent-splits.js';
 import { MemoryLedger } from './memory-ledger.js';
+import { ShardedLedger } from './sharded-ledger.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
 
 /** A call to a node that dies never ends, so its client gives up after this time (virtual ms). */
@@ -17,6 +25,8 @@ const RETRY_MS = 100;
 const REPEAT_MS_MAX = 2_000;
 /** Enough to reach every group. */
 const KEYS = 32;
+
+type NumberedLine = readonly [line: string, number: number];
 
 /** A machine over bytes that keeps its state on the simulated disk, with clients that call it exactly once. */
 export function diskSubject(): Subject {
@@ -53,6 +63,22 @@ export function asynchronousSubject(state: 'disk' | 'memory'): Subject {
     },
     workload: (context) => new LedgerWorkload(context, true),
   };
+}
+
+/** The same again, for a ledger on disk that can be split, and an operator who keeps doing that. */
+export function engineSplitSubject(): Subject {
+  const subject: Subject = {
+    ...asynchronousSubject('disk'),
+    application: {
+      isOnDisk: true,
+      open: ({ files, runtime }) => {
+        invariant(files !== undefined, 'a machine on disk gets the files of its node');
+        return { stateMachine: () => new SessionStateMachine(withDelays(new ShardedLedger(files), runtime)) };
+      },
+    },
+  };
+  const vshards = Array.from({ length: KEYS }, (_, key) => vshardOfKey(utf8Encode(`key ${key}`)));
+  return withFrequentSplits(subject, vshards);
 }
 
 /** Each call appends a line of its own. At rest, no line may be there twice, and each must be where its answer said. */
@@ -123,18 +149,24 @@ class LedgerWorkload implements Workload {
   }
 
   /** Undefined during a split, which may begin at any time: the lines that leave are then in no ledger. */
-  #ledgersAtRest(): string[][] | undefined {
+  #linesAtRest(): NumberedLine[] | undefined {
     const { cluster } = this.#context;
-    const ledgers: string[][] = [];
+    const lines: NumberedLine[] = [];
     for (const group of cluster.groups.slice(1)) {
       const leader = cluster.leader(group)?.running;
       if (leader === undefined || leader.pendingSplits().length > 0) return undefined;
       const [{ appliedIndex, lastIndex }, machine] = [leader.groupStatus(group), leader.stateMachine(group)];
       if (appliedIndex < lastIndex) return undefined;
       invariant(machine instanceof SessionStateMachine, `the ledger of group ${group} has sessions`);
-      ledgers.push([...(machine.inner as DiskLedger | MemoryLedger).lines]);
+      if (diskForksOf(machine)?.hasLeftovers === true) return undefined;
+      const ledger = machine.inner as DiskLedger | MemoryLedger;
+      lines.push(
+        ...(ledger instanceof ShardedLedger
+          ? ledger.numbered()
+          : ledger.lines.map((line, at) => [line, at + 1] as const)),
+      );
     }
-    return ledgers;
+    return lines;
   }
 
   async probe(): Promise<void> {
@@ -146,15 +178,13 @@ class LedgerWorkload implements Workload {
   }
 
   async check(): Promise<void> {
-    let ledgers: string[][] | undefined;
-    while ((ledgers = this.#ledgersAtRest()) === undefined) await delay(this.#runtime, RETRY_MS);
+    let lines: NumberedLine[] | undefined;
+    while ((lines = this.#linesAtRest()) === undefined) await delay(this.#runtime, RETRY_MS);
     const numbers = new Map<string, number>();
-    for (const lines of ledgers) {
-      for (const [at, line] of lines.entries()) {
-        if (line === '') continue;
-        if (numbers.has(line)) violated('exactly-once', `call ${line} was applied twice`);
-        numbers.set(line, at + 1);
-      }
+    for (const [line, number] of lines) {
+      if (line === '') continue;
+      if (numbers.has(line)) violated('exactly-once', `call ${line} was applied twice`);
+      numbers.set(line, number);
     }
     for (const [line, answer] of this.#answers) {
       if (numbers.get(line) === answer) continue;

@@ -1,9 +1,12 @@
 import { databaseMachine, machinesByName } from '@flotilla/machine/internal';
+import { headKeyOf } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import { type SqliteDefinition, loadEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { JOURNAL } from '../tenants/journal-database.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
-import { type TenantMembers, TenantWorkload } from '../tenants/tenant-workload.js';
+import { TENANT_KEYS, type TenantMembers, TenantWorkload } from '../tenants/tenant-workload.js';
 import type { ApplicationLife } from '../world/application.js';
+import { withFrequentSplits } from './frequent-splits.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
 
 /** Options for `tenantSubject`. */
@@ -39,4 +42,10 @@ export async function tenantSubject({ releaseFor, workload }: TenantSubjectOptio
       return workload?.(context, members) ?? new TenantWorkload(context, members);
     },
   };
+}
+
+/** The same members and clients, and an operator who keeps splitting the groups of the tenants. */
+export async function tenantSplitSubject(): Promise<Subject> {
+  const vshards = TENANT_KEYS.map((key) => vshardOfKey(headKeyOf(key)));
+  return withFrequentSplits(await tenantSubject(), vshards);
 }

@@ -34,6 +34,7 @@ const TARGETS: readonly Target[] = [
   { key: 'removed', isRemoved: true },
   { key: 'large-removed', isLarge: true, isRemoved: true },
 ];
+export const TENANT_KEYS: readonly string[] = /* @__PURE__ */ TARGETS.map(({ key }) => key);
 /** It gets only queries, and commands that throw. */
 const MISSING = 'missing';
 /** A file has a second one from 512 KiB on, and a change is staged from 1 MiB on. */
@@ -223,7 +224,7 @@ export class TenantWorkload implements Workload {
     while (!isAtRest()) await delay(cluster.director, TIMES.retry);
     if (this.#failure !== undefined) throw this.#failure;
     this.undecided = this.#history.check();
-    for (const key of [...TARGETS.map((target) => target.key), MISSING]) this.#checkFiles(key);
+    for (const key of [...TENANT_KEYS, MISSING]) this.#checkFiles(key);
   }
 
   #checkFiles(key: string): void {

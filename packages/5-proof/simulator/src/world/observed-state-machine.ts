@@ -1,4 +1,4 @@
-import { type Command, isOnDisk, isThenable, type StateMachine } from '@flotilla/cluster/internal';
+import { type Command, diskForksOf, isOnDisk, isThenable, type StateMachine } from '@flotilla/cluster/internal';
 import type { Observer, ReplicaId } from '../observation/observation.js';
 
 type Results = readonly Uint8Array[];
@@ -23,6 +23,8 @@ export function observeStateMachine(
   const digest = (index: number): void => {
     // Its snapshot reads files that go on changing, so it is compared only at rest.
     if ('runningAhead' in machine && machine.runningAhead !== undefined) return;
+    // Each replica deletes at its own pace what has left in a split.
+    if (diskForksOf(machine)?.hasLeftovers === true) return;
     const at = replica();
     stateDigest(machine).then(
       (value) => observer.observe({ kind: 'state', replica: at, index, digest: value }),

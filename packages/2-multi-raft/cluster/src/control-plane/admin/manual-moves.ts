@@ -8,7 +8,7 @@ import { type MetadataView, sameVersions } from '../metadata/metadata-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { checkSplit, isAtRest, type Leaving, splitEntry, targetOf } from '../metadata/split-changes.js';
+import { checkSplit, isAtRest, isSplitting, type Leaving, splitEntry, targetOf } from '../metadata/split-changes.js';
 import { type LeaderFinder, throughLeader } from '../control/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -19,6 +19,8 @@ import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
 import { type LoadProvider, placementEntry } from '../rebalancer/rebalancer-parts.js';
 import { runningReplica } from '../rebalancer/split-plan.js';
 import { isReplicated, replicationFactorEntry } from '../rebalancer/replication-factor.js';
+import type { Peers } from '../control/peers.js';
+import { askToPrepare, voterOnDisk, type WantedSplit } from '../split/split-requests.js';
 import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
 
 /** Options for `split`. */
@@ -51,6 +53,7 @@ export interface ReplicationFactorOptions extends WaitOptions {
 export interface ManualMovesOptions {
   readonly view: MetadataView;
   readonly metadata: MetadataAuthority;
+  readonly peers: Peers;
   readonly loads: LoadProvider;
   readonly sizes: Pick<VshardSizes, 'of'>;
   readonly leaders: LeaderFinder;
@@ -100,9 +103,20 @@ export class ManualMoves {
     checkSplit(view.state, group, leaving);
     const loads = await this.#options.loads.read();
     this.#checkVoters(group, loads);
-    const { node: child, index } = await metadata.propose(splitEntry(group, leaving), wait);
-    await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
+    const voter = voterOnDisk(view.state, loads, group, leaving);
+    const { node: child } = await (voter === undefined
+      ? metadata.propose(splitEntry(group, leaving), wait)
+      : this.#beginOnDisk(voter, { parent: group, vshards: leaving.vshards, isAwaited: true }, wait));
+    await this.#until(wait, (now) => now.routing.groups.has(child) && !isSplitting(now, child));
     return child;
+  }
+
+  /** The voter waits a moment before it answers, and gives up once nobody asks any more. */
+  async #beginOnDisk(voter: number, wanted: WantedSplit, wait: WaitOptions): Promise<{ readonly node: number }> {
+    for (;;) {
+      const node = await askToPrepare(this.#options.peers, voter, wanted, wait.signal);
+      if (node !== undefined) return { node };
+    }
   }
 
   /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */

@@ -1,6 +1,5 @@
-// A replica that keeps no files would stop at the first entry of a tenant, and a split would leave files behind. So a
-// cluster gets its first tenant only after group 0 has noted that all replicas keep files. From then on, each member
-// keeps them, whatever its program, and no group is split.
+// A replica that keeps no files would stop at the first entry of a tenant. So a cluster gets its first tenant only
+// after group 0 has noted that all replicas keep files. From then on, each member keeps them, whatever its program.
 import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { MetadataState } from './metadata-state.js';

@@ -12,6 +12,8 @@ const PENDING_SPLITS_MAX = 4;
 /** As many as there can be without splits between keyspaces. Clients and servers are made for that number. */
 const DATA_GROUPS_MAX = VSHARD_COUNT;
 
+export const DISK_SPLIT_LEVEL = 12;
+
 /** What leaves a group. */
 export type Leaving = Omit<Split, 'child'>;
 
@@ -33,13 +35,18 @@ export function applySplitEntry(state: MetadataState, entry: SplitEntry): Change
 
 function begin(state: MetadataState, parent: number, leaving: Leaving): Changed {
   checkSplit(state, parent, leaving);
-  const child = Math.max(...state.routing.groups.keys()) + 1;
+  const child = nextChild(state);
   const routing = withChild(state.routing, parent, child);
   const { confIndex, voters, learners } = targetOf(state, parent);
   const target = { group: child, incarnation: parent, confIndex, voters, learners };
   const targets = new Map(state.targets).set(child, target);
   const splits = [...state.splits, { parent, child, ...leaving }];
   return { state: { ...state, routing, targets, splits }, result: { node: child, value: APPLIED.value } };
+}
+
+/** The id of the group that the next split makes. */
+export function nextChild({ routing }: MetadataState): number {
+  return Math.max(...routing.groups.keys()) + 1;
 }
 
 function route(state: MetadataState, split: PendingSplit): MetadataState {
@@ -56,7 +63,7 @@ function end(state: MetadataState, split: PendingSplit): MetadataState {
 /** @throws {FlotillaError} InvalidArgument if the split is impossible, NotReady if it must wait */
 export function checkSplit(state: MetadataState, parent: number, { vshards, keyspaces }: Leaving): void {
   const target = targetOf(state, parent);
-  if (state.hasDatabases) throw invalidArgument('group', 'a cluster with databases does not split its groups');
+  if (state.hasDatabases) checkSplitsOnDisk(state);
   if (isSplitting(state, parent)) throw notReady(`group ${parent} is already being split`);
   if (keyspaces === undefined) checkVshards(state.routing, parent, vshards);
   if (!hasRoomForGroup(state))
@@ -66,6 +73,12 @@ export function checkSplit(state: MetadataState, parent: number, { vshards, keys
     );
   if (!isAtRest(state, target.group)) throw notReady(`group ${parent} is moving; it can be split when it has arrived`);
   if (state.splits.length >= PENDING_SPLITS_MAX) throw notReady(`${PENDING_SPLITS_MAX} splits are already under way`);
+}
+
+/** @throws {FlotillaError} InvalidArgument unless the cluster level lets groups on disk split */
+export function checkSplitsOnDisk({ level }: MetadataState): void {
+  if (level < DISK_SPLIT_LEVEL)
+    throw invalidArgument('group', `a group on disk can be split from cluster level ${DISK_SPLIT_LEVEL} on`);
 }
 
 export function hasRoomForGroup({ routing }: MetadataState): boolean {

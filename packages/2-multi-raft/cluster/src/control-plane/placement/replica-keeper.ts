@@ -3,7 +3,7 @@ import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import type { FirstSnapshot, FoundingSteps } from '../../host/snapshot/first-snapshots.js';
 import type { OpenReplica } from '../control/member-requests.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import { belongsTo } from './placement-plan.js';
@@ -79,7 +79,7 @@ export class ReplicaKeeper {
    * Opens a replica from its first snapshot, unless it has a log. A restart drops a snapshot that the catalog does not
    * list, and opens one that it lists.
    */
-  found(spec: GroupSpec, first: FirstSnapshot, disk: FirstSnapshots): Promise<void> {
+  found(spec: GroupSpec, first: FirstSnapshot, disk: FoundingSteps): Promise<void> {
     return this.#serially(async () => {
       if (this.#held.has(spec.group)) return disk.fill(spec, first);
       const stored = await disk.write(spec.group, first);

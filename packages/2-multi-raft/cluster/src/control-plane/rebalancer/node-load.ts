@@ -56,8 +56,8 @@ export interface NodeLoad {
   readonly groups: readonly GroupTotals[];
   /** Requests by vShard since the node was started (default: none). */
   readonly requests?: readonly number[] | undefined;
-  /** A flag of the message that no node sets or reads. */
-  readonly unused?: boolean | undefined;
+  /** Whether a split must first copy the data on this node's disk (default false). */
+  readonly splitsOnDisk?: boolean | undefined;
   /** Its quotas, and what each replica counts against them (default: unknown). */
   readonly memory?: NodeMemory | undefined;
   /** Its free disk space, and what each replica takes: snapshot or folder, and log (default: unknown). */
@@ -125,7 +125,7 @@ const LOAD = struct<Omit<NodeLoad, 'memory' | 'fileBytes' | keyof Health | keyof
   ),
   groups: list(GROUP_TOTALS),
   requests: withDefault(list(varint), []),
-  unused: withDefault(flag, false),
+  splitsOnDisk: withDefault(flag, false),
 });
 
 const ROUNDED_UP = convert(varint, Number, Math.ceil);

@@ -5,6 +5,7 @@ import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { SteadyPresence } from '../progress/steady-presence.js';
+import { copiesBeforeSplit } from '../split/disk-forks.js';
 import type { CopyErrors } from './copy-errors.js';
 import { KeyspaceTraffic } from './keyspace-traffic.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
@@ -80,7 +81,7 @@ export class OwnLoad {
   }
 
   read(): NodeLoad {
-    const { config, peers, groups, traffic, memory, copyErrors, presence, health } = this.#options;
+    const { config, view, peers, groups, traffic, memory, copyErrors, presence, health } = this.#options;
     const { groupBytes, ...space } = this.#space();
     return {
       node: peers.nodeId,
@@ -89,6 +90,7 @@ export class OwnLoad {
       cpu: this.#cpuShare(),
       groups: groups.loads().map((load) => this.#totals(load, groupBytes.get(load.group) ?? 0)),
       requests: [...traffic.requests],
+      splitsOnDisk: [...groups.set.all()].some(({ machine }) => copiesBeforeSplit(machine, view.state)),
       memory: memory(),
       disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
       ...space,
@@ -144,7 +146,7 @@ export class OwnLoad {
       writes,
       reads: readsTotal,
       bytes,
-      canFork: canFork(machine) && machine.runningAhead?.refusesSplits !== true,
+      canFork: canFork(machine),
       isShortOfMemory,
     };
   }

@@ -65,6 +65,7 @@ export async function planSplit(findings: SplitFindings): Promise<PlannedSplit |
   const groups = dataGroups(state);
   // Programs may rely on a single data group: it has one revision for all keys.
   if (groups.length < 2 || state.splits.length > 0 || !hasRoomForGroup(state)) return undefined;
+  if (loads.some(({ splitsOnDisk }) => splitsOnDisk === true)) return undefined;
   for (const group of groups) {
     const replicas = targetOf(state, group).voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);

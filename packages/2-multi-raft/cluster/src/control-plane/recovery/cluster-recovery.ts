@@ -161,7 +161,7 @@ export class ClusterRecovery {
     const { stateMachine, folders, storage } = this.#options;
     const own = folders && { machine: stateMachine(group), folder: folders.own(group) };
     const machine = stateMachine(group);
-    await machine.open?.({ group, folder: (await folders?.empty()) as string });
+    await machine.open?.({ group, folder: (await folders?.empty(group, splits.holdsForks)) as string });
     const replica = this.#replicas.get(group);
     if (replica !== undefined && replica.lastIndex > 0) {
       await replica.replay(machine, storage.snapshots, own && (() => stateIn(own.machine, group, own.folder)));

@@ -7,8 +7,8 @@ import type { StateMachine } from '../../host/state-machine.js';
 export interface RecoveryFolders {
   /** The folder of a replica. */
   own(group: number): string;
-  /** Resolves to an empty folder for a copy. The last copy is no longer needed. */
-  empty(): Promise<string>;
+  /** Resolves to an empty folder for the copy of a group. @param keepsEarlier Whether the other copies are needed */
+  empty(group: number, keepsEarlier: boolean): Promise<string>;
 }
 
 /** Undefined if the folder has no checkpoint. */

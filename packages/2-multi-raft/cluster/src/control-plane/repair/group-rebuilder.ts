@@ -10,6 +10,7 @@ import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { RecoveredSplits } from '../recovery/recovered-splits.js';
+import { diskForksOf, NO_STATE } from '../split/disk-forks.js';
 import { unappliedCommands } from './replica-survey.js';
 
 /** Options for a `GroupRebuilder`. */
@@ -92,7 +93,8 @@ export class GroupRebuilder {
       groups.set.close(group);
       const machine = groups.newStateMachine(group);
       if (isOnDisk(machine)) await firstSnapshots.disk.openEmpty(group, machine);
-      if (source === 'none' || (await splits.restore(group, machine))) return machine;
+      const checkpoint = (): Promise<void> => firstSnapshots.disk.checkpointAt(group, NO_STATE);
+      if (source === 'none' || (await splits.restore(group, machine, checkpoint))) return machine;
       throw notReady(`the parent of group ${group} does not hold its data`);
     }
     const replica = groups.set.get(group);
@@ -106,6 +108,12 @@ export class GroupRebuilder {
     });
     if (isOnDisk(replica.machine)) await firstSnapshots.disk.settled(group);
     for (const commands of unappliedCommands(replica)) await replica.machine.apply(commands);
+    // A child may need its snapshot.
+    if (diskForksOf(replica.machine) !== undefined) {
+      const index = replica.log.lastIndex();
+      const mark = { index, term: Number(replica.log.term(index)), confState: replica.confState };
+      await firstSnapshots.disk.checkpointAt(group, mark);
+    }
     return replica.machine;
   }
 

@@ -1,12 +1,11 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { type GroupPlacement, parentOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
-import { type FirstSnapshots, isEmpty } from '../../host/snapshot/first-snapshots.js';
+import { isEmpty } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import { knowsSplits } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { ForkedState } from '../../host/state-machine.js';
-import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEvent } from '../events/cluster-event.js';
 import type { SplitEntry } from '../metadata/metadata-entry.js';
@@ -14,12 +13,11 @@ import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js'
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import type { ReplicaKeeper } from '../placement/replica-keeper.js';
+import { type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
+import { serveSplitRequests } from './split-requests.js';
 
 /** Options for a `SplitDriver`. */
-export interface SplitDriverOptions extends ControlContext {
-  readonly replicas: ReplicaKeeper;
-  readonly firstSnapshots: FirstSnapshots;
+export interface SplitDriverOptions extends SplitContext {
   readonly commands: Pick<ReplicaCommands, 'catchUp'>;
 }
 
@@ -43,14 +41,24 @@ const RETRY_MS = 200;
  * 3. Each voter writes that state as the child's first snapshot, and opens the child.
  * 4. The child's leader confirms that it has a quorum, and has group 0 route the vShards to the child.
  * 5. The parent's leader proposes `release`, and has group 0 end the split.
+ *
+ * `DiskSplits` adds to these steps if the data is on disk.
  */
 export class SplitDriver {
   readonly #options: SplitDriverOptions;
   /** Children whose state this node has prepared. */
   readonly #prepared = new Set<number>();
+  #disk: DiskSteps | undefined;
 
   constructor(options: SplitDriverOptions) {
     this.#options = options;
+    serveSplitRequests(options.peers, (parent) => this.#diskStepsOf(parent));
+  }
+
+  /** Undefined unless this node has a replica of the group, whose data is on disk. */
+  #diskStepsOf(group: number): DiskSteps | undefined {
+    const forks = diskForksOf(this.#options.groups.set.get(group)?.machine);
+    return forks && (this.#disk ??= new forks.Steps(this.#options));
   }
 
   reconcile(pass: Pass): void {
@@ -62,6 +70,7 @@ export class SplitDriver {
     for (const placement of state.routing.groups.values()) {
       this.#attempt(pass, 'open', placement.group, this.#opening(state, placement));
     }
+    this.#disk?.reconcile(pass);
     for (const split of state.splits) {
       const { parent, child } = split;
       pass.runOnApply(parent);
@@ -93,12 +102,15 @@ export class SplitDriver {
     const { parent, child } = split;
     const group = groups.set.get(parent);
     if (group?.isLeader !== true || !knowsSplits(group.machine)) return;
+    const disk = this.#diskStepsOf(parent);
     if (!group.machine.splits.hasChild(child)) {
-      this.#attempt(pass, 'fork', parent, () =>
-        groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'fork', split })),
-      );
+      this.#attempt(pass, 'fork', parent, async () => {
+        if (disk !== undefined) await disk.untilCopied(split);
+        await groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'fork', split }));
+      });
     } else if (isRouted(state, split)) {
       this.#attempt(pass, 'release', parent, async () => {
+        if (disk !== undefined) await disk.untilFounded(split);
         await groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'release', child }));
         await this.#report({ kind: 'split-end', child });
       });
@@ -108,15 +120,18 @@ export class SplitDriver {
   /**
    * The task that opens a voter's missing replica; undefined if none is missing, or the parent must fork first. A voter
    * that missed the fork starts empty, and the child's leader sends it a snapshot. If all have missed it, because the
-   * parent had stopped, there is no leader. So a replica that is still empty takes the fork when that comes.
+   * parent had stopped, there is no leader. So a replica that is still empty takes the fork when that comes. On disk, it
+   * would occupy the folder of the copy, so it opens only once a quorum has the child.
    */
   #opening(state: MetadataState, placement: GroupPlacement): SplitTask | undefined {
     const { groups, replicas } = this.#options;
     const { group: child, voters } = placement;
     const parent = parentOf(state.routing, child);
-    if (parent === undefined || !voters.includes(groups.nodeId)) return undefined;
+    if (parent === undefined) return undefined;
+    const disk = this.#diskStepsOf(parent);
+    if (!voters.includes(groups.nodeId)) return undefined;
     const replica = groups.set.get(child);
-    if (replica !== undefined && !isEmpty(replica)) return undefined;
+    if (replica !== undefined && (disk !== undefined || !isEmpty(replica))) return undefined;
     if (repairOf(state, child) !== undefined) return undefined;
     const source = groups.set.get(parent);
     const fork = source !== undefined && knowsSplits(source.machine) ? source.machine.heldFork : undefined;
@@ -124,7 +139,10 @@ export class SplitDriver {
     const isPending = state.splits.some((split) => split.child === child);
     if (isPending && fork?.child === child) return () => this.#found(parent, placement, fork.pin());
     if (replica !== undefined) return undefined;
-    if (source?.state === 'running' && !isRouted(state, { child })) return undefined;
+    const awaitsFork = isRouted(state, { child })
+      ? isPending && disk?.hasCopy(child) === true
+      : source?.state === 'running' || disk !== undefined;
+    if (awaitsFork) return undefined;
     return () => replicas.open({ ...placement, metadataIndex: state.index }).then(() => replicas.reconcile());
   }
 
@@ -132,7 +150,8 @@ export class SplitDriver {
     const { groups, replicas, firstSnapshots } = this.#options;
     try {
       const spec = { group, incarnation, founders: undefined };
-      await replicas.found(spec, { mark: { ...FIRST, confState: onlyVoters(voters) }, state }, firstSnapshots);
+      const first = { mark: { ...FIRST, confState: onlyVoters(voters) }, state };
+      await (this.#diskStepsOf(parent)?.found(spec, first) ?? replicas.found(spec, first, firstSnapshots));
     } finally {
       state.release();
     }

@@ -51,8 +51,9 @@ function checkedResults(results: Results, commands: readonly Command[]): Results
 }
 
 /** The log keeps the bytes of a command for followers, and a state machine may change them as part of its state. */
-function copyOf({ index, term, data }: Command): Command {
-  return { index, term, data: new Uint8Array(data) };
+function copyOf({ index, term, data, vshard }: Command): Command {
+  const copy = new Uint8Array(data);
+  return vshard === undefined ? { index, term, data: copy } : { index, term, data: copy, vshard };
 }
 
 /** Asks whether a command may enter the log. A throw refuses it too, with an error that can travel to another node. */

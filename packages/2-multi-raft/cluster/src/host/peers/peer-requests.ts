@@ -103,6 +103,8 @@ export const RequestId = {
   ListState: 135,
   ReadState: 136,
   QueryPage: 140,
+  PrepareSplit: 150,
+  CopyForSplit: 151,
 } as const;
 
 export interface RequestSender {

@@ -3,7 +3,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
-import { copyOfSessionStateMachine } from '../../../test/second-copy.js';
+import { copyOfKeyedSessionLayer } from '../../../test/second-copy.js';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { HostedGroups } from '../group-set/hosted-groups.js';
@@ -11,7 +11,7 @@ import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 
 test('the leader expires sessions that were idle for their TTL, and keeps those in use, and all during long work', async () => {
-  const SessionStateMachine = await copyOfSessionStateMachine();
+  const SessionStateMachine = await copyOfKeyedSessionLayer();
   const world = new VirtualWorld();
   const runtime = world.createRuntime();
   const machine = new SessionStateMachine(new RecordingMachine());

@@ -8,7 +8,7 @@ import { encodeSplitCommand } from '../split/split-command.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { ENDED_SESSIONS_MAX, encodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { decodeSessionResult } from './session-result.js';
-import { SessionStateMachine } from './session-state-machine.js';
+import { KeyedSessionLayer } from './keyed-session-layer.js';
 import type { SessionLimits } from './session-table.js';
 
 interface Synchronous extends StateMachine {
@@ -19,7 +19,7 @@ const NO_STATE: PinnedSnapshot = { async *read() {}, release: () => undefined };
 
 /** A group with room for two sessions. All groups of a test write the commands that they apply into one list. */
 class Group {
-  readonly machine: SessionStateMachine<Synchronous>;
+  readonly machine: KeyedSessionLayer<Synchronous>;
   readonly applied: string[];
   #index = 0;
 
@@ -32,7 +32,7 @@ class Group {
         for await (const chunk of chunks) expect(chunk).toHaveLength(0);
       },
     };
-    this.machine = new SessionStateMachine(inner, { sessionsMax: 2, ...limits });
+    this.machine = new KeyedSessionLayer(inner, { sessionsMax: 2, ...limits });
     this.applied = applied;
   }
 

@@ -5,11 +5,11 @@ import type { Command, StateMachine } from '../state-machine.js';
 import { encodeJointEnvelope } from './joint-envelope.js';
 import { encodeResultErasure } from './result-erasure.js';
 import { decodeSessionResult } from './session-result.js';
-import { SessionStateMachine } from './session-state-machine.js';
+import { KeyedSessionLayer } from './keyed-session-layer.js';
 import type { SessionLimits } from './session-table.js';
 import * as fc from 'fast-check';
 
-type Sessions = SessionStateMachine<Counter>;
+type Sessions = KeyedSessionLayer<Counter>;
 
 /** Counts: each command adds one; its result is the text and the count. */
 class Counter implements StateMachine {
@@ -65,7 +65,7 @@ class Log {
   index = 0;
 
   constructor(limits: Partial<SessionLimits> = {}) {
-    this.machine = new SessionStateMachine(this.inner, limits);
+    this.machine = new KeyedSessionLayer(this.inner, limits);
   }
 
   apply(...envelopes: SessionEnvelope[]): string[] {
@@ -89,7 +89,7 @@ async function copyOf(machine: Sessions, limits: Partial<SessionLimits> = {}): P
   const pieces: Uint8Array[] = [];
   for await (const piece of pinned.read()) pieces.push(piece);
   pinned.release();
-  const copy = new SessionStateMachine(new Counter(), limits);
+  const copy = new KeyedSessionLayer(new Counter(), limits);
   const bytes = concat(pieces);
   await copy.restore(
     (async function* () {
@@ -251,7 +251,7 @@ describe('snapshots', () => {
     log.apply(command(1, 2, 'b', 1), register(2));
     const pieces: Uint8Array[] = [];
     for await (const piece of pinned.read()) pieces.push(piece);
-    const copy = new SessionStateMachine(new Counter());
+    const copy = new KeyedSessionLayer(new Counter());
     await copy.restore(
       (async function* () {
         yield concat(pieces);
@@ -329,9 +329,9 @@ test('the state does not depend on how the log is cut into batches, nor on snaps
       async (envelopes, cuts) => {
         const limits = { sessionsMax: 3, resultsPerSessionMax: 4, sessionBytesMax: 40, bytesMax: 60 };
         const commands = envelopes.map((one, at) => ({ index: at + 1, term: 1, data: encodeSessionEnvelope(one) }));
-        const whole = new SessionStateMachine(new Counter(), limits);
+        const whole = new KeyedSessionLayer(new Counter(), limits);
         const results = whole.apply(commands);
-        let cut = new SessionStateMachine(new Counter(), limits);
+        let cut = new KeyedSessionLayer(new Counter(), limits);
         const pieces: Uint8Array[] = [];
         for (let at = 0, k = 0; at < commands.length; k++) {
           const size = cuts[k % cuts.length] as number;

@@ -262,7 +262,7 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
     switch (envelope.kind) {
       case 'bare':
         this.#pending.push({ at, session: undefined, sequence: 0 });
-        this.#run.push({ index: command.index, term: command.term, data: envelope.command });
+        this.#run.push({ index: command.index, term: command.term, data: envelope.command, vshard: command.vshard });
         return;
       case 'command':
         this.#enqueueSessionCommand(command, envelope, at, results);
@@ -288,7 +288,7 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
     }
     this.#table.reserve(session, sequence);
     this.#pending.push({ at, session, sequence });
-    this.#run.push({ index: command.index, term: command.term, data: envelope.command });
+    this.#run.push({ index: command.index, term: command.term, data: envelope.command, vshard: envelope.vshard });
   }
 
   /** Applies the gathered commands to the wrapped machine in one call. Returns a promise only if that does. */
@@ -302,10 +302,15 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
     this.#run = [];
     this.#pending = [];
     this.#repeated = [];
-    const inner = applyChecked(this.inner, run);
+    const inner = this.applyInner(run);
     if (isThenable(inner)) return inner.then((awaited) => this.#store(awaited, pending, repeated, results));
     this.#store(inner, pending, repeated, results);
     return undefined;
+  }
+
+  /** @internal Gets each command that is new, and no repeat. */
+  protected applyInner(commands: readonly Command[]): Results | Promise<Results> {
+    return applyChecked(this.inner, commands);
   }
 
   #store(inner: Results, pending: readonly Pending[], repeated: readonly Repeated[], results: Uint8Array[]): void {
@@ -347,8 +352,13 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { rest, ...sessions } = await readSessions(chunks, this.#table.limits);
-    await restoreChecked(this.inner, rest);
+    await this.restoreInner(rest);
     this.#adopt(sessions);
+  }
+
+  /** @internal */
+  protected restoreInner(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    return restoreChecked(this.inner, chunks);
   }
 
   #adopt({ table, lastIndex, splits }: Omit<ReadSessions, 'rest'>): void {

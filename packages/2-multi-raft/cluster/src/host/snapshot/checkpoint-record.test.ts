@@ -2,7 +2,7 @@
 import { decode, encode, fromHex, toHex } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { DiskMachine, MachineDisk } from '../../../test/world/disk-machine.js';
-import { SessionStateMachine } from '../session/session-state-machine.js';
+import { KeyedSessionLayer } from '../session/keyed-session-layer.js';
 import { CHECKPOINT_RECORD } from './checkpoint-record.js';
 import { onlyVoters } from './staged-snapshot.js';
 
@@ -18,9 +18,9 @@ test('version 1 of the record of a checkpoint', () => {
 test('the sessions stand in front of the record', async () => {
   const disk = new MachineDisk();
   const replica = { group: 7, folder: await disk.open(7) };
-  const machine = new SessionStateMachine(new DiskMachine(disk));
+  const machine = new KeyedSessionLayer(new DiskMachine(disk));
   await machine.open?.(replica);
   await machine.checkpoint?.(fromHex(RECORD));
   expect(toHex(disk.folders.get(7)?.record ?? new Uint8Array())).toBe(NO_SESSIONS + RECORD);
-  expect(await new SessionStateMachine(new DiskMachine(disk)).open?.(replica)).toEqual(fromHex(RECORD));
+  expect(await new KeyedSessionLayer(new DiskMachine(disk)).open?.(replica)).toEqual(fromHex(RECORD));
 });

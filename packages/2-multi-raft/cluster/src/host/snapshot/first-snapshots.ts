@@ -2,6 +2,7 @@ import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupSpec } from '../group-set/group-set.js';
 import type { Group } from '../group/group.js';
 import type { ForkedState } from '../state-machine.js';
+import type { BackgroundPace } from './background-pace.js';
 import type { DiskStates } from './disk-states.js';
 import { openReplica, restoreReplica } from './restored-replica.js';
 import type { Snapshots } from './snapshots.js';
@@ -19,6 +20,11 @@ export function isEmpty({ state, raw }: Group): boolean {
   return state === 'running' && raw.lastIndex === 0;
 }
 
+/** The steps that give a new replica its first state. */
+export interface FoundingSteps extends Pick<FirstSnapshots, 'fill' | 'open'> {
+  write(group: number, first: FirstSnapshot): Promise<StoredSnapshot | undefined>;
+}
+
 /** Starts a group from a snapshot while the loop runs, by the same steps as a restart. */
 export class FirstSnapshots {
   readonly #snapshots: Snapshots;
@@ -30,6 +36,11 @@ export class FirstSnapshots {
   /** The machines on disk, for a caller that builds a first state in one. */
   get disk(): DiskStates {
     return this.#snapshots.disk;
+  }
+
+  /** The pace of a copy that no call waits for. */
+  get pace(): BackgroundPace {
+    return this.#snapshots.files.paces.background;
   }
 
   /** Prepares a first state in the background: repeats a short step until it returns false. */
@@ -83,8 +94,12 @@ export class FirstSnapshots {
     if (stored !== undefined) await this.open(spec, stored, state);
   }
 
-  /** Fills the state machine, makes the mark durable in the log, and opens the replica. `stored` holds `state`. */
-  async open(spec: GroupSpec, stored: StoredSnapshot, state?: ForkedState): Promise<void> {
+  /**
+   * Fills the state machine, makes the mark durable in the log, and opens the replica.
+   *
+   * @param stored Holds `state`. Undefined if the first state is a checkpoint in the replica's folder
+   */
+  async open(spec: GroupSpec, stored: StoredSnapshot | undefined, state?: ForkedState): Promise<void> {
     const { appends, groups, loop } = this.#snapshots.context;
     this.#checkRunning();
     const machine = groups.newStateMachine(spec.group);
@@ -97,8 +112,8 @@ export class FirstSnapshots {
       state,
     );
     this.#checkRunning();
-    if (replica.plan !== undefined) {
-      const snapshot = { ...stored, data: NO_DATA };
+    if (replica.plan?.restoreFrom !== undefined) {
+      const snapshot = { ...replica.plan.restoreFrom, data: NO_DATA };
       appends.add(spec.group, { snapshot, hardState: replica.plan.hardState, entries: [], responses: [] });
       const durable = appends.untilDurable();
       loop.wake();

@@ -61,7 +61,7 @@ export class GroupSplits implements SplitState {
 
   /** The error that keeps an entry of a split out of the log. A machine that has lost `fork` still ends its split. */
   refusal({ kind }: SplitCommand): FlotillaError | undefined {
-    return kind === 'fork' && this.#machine.fork === undefined ? cannotFork() : undefined;
+    return kind === 'fork' && !hasFork(this.#machine) ? cannotFork() : undefined;
   }
 
   /** See `StateMachine.prepareFork`. */
@@ -79,9 +79,10 @@ export class GroupSplits implements SplitState {
   }
 
   #fork(split: Split): void {
-    if (this.#machine.fork === undefined) throw cannotFork();
+    if (!hasFork(this.#machine)) throw cannotFork();
     this.history = this.history.with(split);
-    this.#hold(new HeldFork(split.child, this.#wrap(split, this.#machine.fork(split))));
+    // An engine on disk keeps the data where it is.
+    this.#hold(new HeldFork(split.child, this.#wrap(split, this.#machine.fork?.(split) ?? stateOf([]))));
   }
 
   /** Replaces the state with that of a snapshot. */
@@ -113,14 +114,19 @@ export function knowsSplits(machine: StateMachine): machine is SplittingMachine 
 
 /** Whether a group with this state machine can be split. */
 export function canFork(machine: StateMachine): boolean {
-  return knowsSplits(machine) && machine.inner.fork !== undefined;
+  return knowsSplits(machine) && hasFork(machine.inner);
+}
+
+/** Whether an application's machine can apply a split. */
+export function hasFork(machine: StateMachine): boolean {
+  return (machine.fork ?? machine.dropVshard) !== undefined;
 }
 
 /** The refusal to split a group whose state machine cannot fork. */
 export function cannotFork(): FlotillaError {
   return invalidArgument(
     'group',
-    'the group cannot be split: that needs a machine in memory with fork() in a SessionStateMachine, and no databases',
+    'the group cannot be split: that needs a machine with fork(), or on disk with dropVshard(), in a SessionStateMachine',
   );
 }
 
@@ -148,11 +154,15 @@ export async function readSplits(nextRecord: () => Promise<Uint8Array>): Promise
   for (let chunk = await nextRecord(); chunk.length > 0; chunk = await nextRecord()) chunks.push(chunk);
   const last = history.splits.at(-1);
   if (last === undefined || chunks.length === 0) return { history, held: undefined };
-  const state: PinnedSnapshot = {
+  return { history, held: new HeldFork(last.child, stateOf(chunks)) };
+}
+
+/** A state that is in memory already. */
+export function stateOf(chunks: readonly Uint8Array[]): PinnedSnapshot {
+  return {
     async *read() {
       yield* chunks;
     },
     release: () => undefined,
   };
-  return { history, held: new HeldFork(last.child, state) };
 }

@@ -12,7 +12,7 @@ import { encodeSessionEnvelope } from '@flotilla/wire/internal';
 import { isOnDisk } from '../group/machine-checks.js';
 import { isThenable } from '../group/machine-turns.js';
 import { checkStateMachine } from '../options/argument-checks.js';
-import { NEVER_SPLIT } from '../split/group-splits.js';
+import { hasFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { checkNoSplitToReplay } from '../split/replayed-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
@@ -41,11 +41,8 @@ interface Run {
   readonly keyed: Map<string, { readonly keyed: KeyedCommand; readonly at: number }>;
 }
 
-/**
- * Wraps a state machine so that each `call` is applied exactly once, however often it appears in the log: by sessions
- * (thesis, section 6.3), or by its idempotency key. Both are part of snapshots and checkpoints, and move in a split.
- */
-export class SessionStateMachine<Inner extends StateMachine = StateMachine> extends SessionLayer<Inner> {
+/** Adds idempotency keys to the sessions. Both are part of snapshots and checkpoints, and move in a split. */
+export class KeyedSessionLayer<Inner extends StateMachine = StateMachine> extends SessionLayer<Inner> {
   #records = new KeyRecords();
   /** Since when this replica, as leader, has seen the present tick. Not replicated. */
   #seen: { readonly term: number; readonly tick: number; readonly atMs: number } | undefined;
@@ -56,11 +53,13 @@ export class SessionStateMachine<Inner extends StateMachine = StateMachine> exte
     if (isOnDisk(inner) && inner.fork !== undefined && inner.runningAhead === undefined)
       throw invalidArgument(
         'machine.fork',
-        'the groups of a machine on disk are not split, so remove this method. If the machine was in memory so far, ' +
+        'a machine on disk is split by dropVshard, so remove this method. If the machine was in memory so far, ' +
           'first let its splits end, and call node.snapshotNow for each split group on each member',
       );
+    if (!isOnDisk(inner) && inner.dropVshard !== undefined)
+      throw invalidArgument('machine.dropVshard', 'needs open, checkpoint and close. In memory, write fork instead');
     super(inner, limits);
-    if (inner.fork === undefined) Object.assign(this, { checkReplay: checkNoSplitToReplay });
+    if (!hasFork(inner)) Object.assign(this, { checkReplay: checkNoSplitToReplay });
     const { open, checkpoint } = this;
     if (open === undefined || checkpoint === undefined) return;
     Object.assign(this, {
@@ -145,7 +144,8 @@ export class SessionStateMachine<Inner extends StateMachine = StateMachine> exte
         return true;
       }
       run.keyed.set(name, { keyed, at });
-      passed = { ...command, data: encodeSessionEnvelope({ kind: 'bare', command: keyed.command }) };
+      const bare = encodeSessionEnvelope({ kind: 'bare', command: keyed.command });
+      passed = { index: command.index, term: command.term, data: bare, vshard: keyed.vshard };
     }
     run.commands.push(passed);
     run.places.push(at);

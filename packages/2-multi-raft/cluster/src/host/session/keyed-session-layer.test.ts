@@ -9,7 +9,7 @@ import { KEYED } from './keyed-command.js';
 import { joined } from './session-checkpoint.js';
 import { SessionLayer } from './session-layer.js';
 import { decodeSessionResult } from './session-result.js';
-import { SessionStateMachine, withoutSessions } from './session-state-machine.js';
+import { KeyedSessionLayer, withoutSessions } from './keyed-session-layer.js';
 import { afterRecords } from './stored-records.js';
 
 const MIB = 1_048_576;
@@ -22,7 +22,7 @@ const pinned = (text: string) => ({ read: () => afterRecords(undefined, [utf8Enc
 class Group {
   count = 0;
   repairedAtMs: number | undefined;
-  readonly machine: SessionStateMachine;
+  readonly machine: KeyedSessionLayer;
   #index = 0;
   #nowMs = 0;
 
@@ -38,7 +38,7 @@ class Group {
       repaired: (wallClockMs) => void (this.repairedAtMs = wallClockMs),
       restore: async (chunks) => void (this.count = Number(utf8Decode(await joined(chunks)))),
     };
-    this.machine = new SessionStateMachine(inner);
+    this.machine = new KeyedSessionLayer(inner);
   }
 
   /** Resolves to each result as text, or to the code of its error. */

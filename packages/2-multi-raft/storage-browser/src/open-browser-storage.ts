@@ -1,13 +1,10 @@
 import { checkUnknownOptions } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { get } from 'idb-keyval';
 import type { Runtime } from '@flotilla/runtime';
-import { type LogEngine, type NodeStorage, openStorage } from '@flotilla/storage';
-import { corrupt, failed, OpenLogs } from '@flotilla/storage/internal/engine';
+import type { LogEngine, NodeStorage } from '@flotilla/storage';
 import { type DatabaseUse, StrictDatabase } from './database/strict-database.js';
 import type { WebLock } from './database/web-lock.js';
-import { ChunkContents } from './files/chunk-contents.js';
-import { DatabaseFiles } from './files/database-files.js';
+import { storageIn } from './database-storage.js';
 import { IndexedDbLogEngine } from './log/indexed-db-log-engine.js';
 import { openOpfsLog } from './opfs/open-opfs-log.js';
 
@@ -58,93 +55,26 @@ export async function openBrowserStorage(options: OpenBrowserStorageOptions): Pr
   const refused = /^(kind|opfs|readonly|encrypt.*)$/;
   checkUnknownOptions(options, { call: 'openBrowserStorage', names: ['name', 'runtime', 'log'], refused });
   const { name, runtime = systemRuntime } = options;
-  return storageIn(await StrictDatabase.open(name, runtime), options);
-}
-
-/** `openBrowserStorage` for a caller that waits for the lock of the database, or steals it, by itself. */
-export async function openLockedStorage(
-  options: OpenBrowserStorageOptions,
-  lock: WebLock,
-  use: DatabaseUse,
-): Promise<NodeStorage> {
-  return storageIn(await StrictDatabase.openLocked(options.name, lock, use), options);
-}
-
-async function storageIn(database: StrictDatabase, options: OpenBrowserStorageOptions): Promise<NodeStorage> {
-  const { runtime = systemRuntime } = options;
-  try {
-    const files = await DatabaseFiles.open(database, { tree: 'files', contents: new ChunkContents(database) });
-    return new BrowserStorage(database, await openStorage({ files, runtime }), options);
-  } catch (error) {
-    await database.close();
-    throw error;
-  }
-}
-
-/** The kind of a log that exists. If it is missing later, data was lost. */
-type Begun = 'indexeddb' | 'opfs';
-
-class BrowserStorage implements NodeStorage {
-  readonly durability: NodeStorage['durability'];
-  readonly snapshots: NodeStorage['snapshots'];
-  readonly catalog: NodeStorage['catalog'];
-  readonly #database: StrictDatabase;
-  readonly #files: NodeStorage;
-  readonly #options: OpenBrowserStorageOptions;
-  readonly #logs = new OpenLogs((worker) => this.#openLog(worker));
-  #closed: Promise<void> | undefined;
-
-  constructor(database: StrictDatabase, files: NodeStorage, options: OpenBrowserStorageOptions) {
-    this.#database = database;
-    this.#files = files;
-    this.#options = options;
-    this.durability = database.durability;
-    this.snapshots = files.snapshots;
-    this.catalog = files.catalog;
-  }
-
-  log(worker: number): Promise<LogEngine> {
-    return this.#logs.open(worker);
-  }
-
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  /** Records next to the catalog which logs exist, so that a missing log is not mistaken for a new one. */
-  async #begin(worker: number, path: string): Promise<void> {
-    const kind: Begun = this.#options.log?.kind ?? 'indexeddb';
-    const begun = await get<Begun>(['begun', worker], this.#database.store);
-    const head = await get<Begun>(['head', worker], this.#database.store);
-    if (begun !== head) throw corrupt(path, 0, 'the log is missing, but existed before');
-    if (begun === kind) return;
-    if (begun !== undefined) throw failed('open', path, `the existing log is of kind ${begun}, not ${kind}`);
-    await this.#database.write(path, (store) => {
-      store.put(kind, ['begun', worker]);
-      store.put(kind, ['head', worker]);
-    });
-  }
-
-  async #openLog(worker: number): Promise<LogEngine> {
-    await this.#begin(worker, `${this.#database.name}/log-${worker}`);
-    const { log = { kind: 'indexeddb' }, runtime = systemRuntime } = this.#options;
-    const database = this.#database;
+  const database = await StrictDatabase.open(name, runtime);
+  const openLog = async (worker: number): Promise<LogEngine> => {
+    const { log = { kind: 'indexeddb' } } = options;
     if (log.kind === 'indexeddb') return new IndexedDbLogEngine({ ...log, database, worker });
     const { poolFiles = POOL_FILES_DEFAULT, segmentBytes = SEGMENT_BYTES_DEFAULT, ageMs = AGE_MS_DEFAULT } = log;
     return openOpfsLog({ database, worker, runtime, poolFiles, segmentBytes, ageMs });
-  }
+  };
+  return storageIn(database, { runtime, logKind: options.log?.kind ?? 'indexeddb', openLog });
+}
 
-  async #close(): Promise<void> {
-    try {
-      await this.#logs.close();
-      await this.#files.close();
-    } finally {
-      await this.#database.close();
-    }
-  }
+/**
+ * `openBrowserStorage` for a caller that waits for the lock of the database, or steals it, by itself. The log is always
+ * in IndexedDB, so that a page does not download the code for OPFS, which only a worker can use.
+ */
+export async function openLockedStorage(
+  { name, runtime = systemRuntime, log }: OpenBrowserStorageOptions & { readonly log: IndexedDbOptions },
+  lock: WebLock,
+  use: DatabaseUse,
+): Promise<NodeStorage> {
+  const database = await StrictDatabase.openLocked(name, lock, use);
+  const openLog = async (worker: number): Promise<LogEngine> => new IndexedDbLogEngine({ ...log, database, worker });
+  return storageIn(database, { runtime, logKind: log.kind, openLog });
 }

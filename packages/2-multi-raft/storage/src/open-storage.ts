@@ -1,17 +1,12 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { assembleStorage, type NodeStorage } from './assemble-storage.js';
+import type { NodeStorage } from './assemble-storage.js';
 import type { Catalog } from './catalog.js';
-import { FileCatalog } from './catalog/file-catalog.js';
 import type { Files } from './files.js';
 import type { LogEngine } from './log-engine.js';
 import { FileLogEngine } from './segmented-log/file-log-engine.js';
-import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
-import { corrupt } from './storage-errors.js';
-
-const CATALOG_SAVED = 'catalog';
-const LOG_NAME = /^log-\d+$/;
+import { openStorageFolder } from './storage-folder.js';
 
 /** Options for `openStorage`. */
 export interface OpenStorageOptions {
@@ -36,44 +31,12 @@ export interface OpenStorageOptions {
 export async function openStorage(options: OpenStorageOptions): Promise<NodeStorage> {
   const { files, runtime = systemRuntime } = options;
   const folder = options.folder ?? '.';
-  await files.makeFolder(folder);
-  const lock = await files.lock(folder);
-  try {
-    const identity = await FileCatalog.open({ files, folder: `${folder}/identity` });
-    const known = await identity.load();
-    checkNames(known.keys(), `${folder}/identity/catalog`);
-    const catalog = await FileCatalog.open({
-      files,
-      folder: `${folder}/catalog`,
-      mustExist: known.has(CATALOG_SAVED),
-      onFirstSave: () => identity.save(new Map([[CATALOG_SAVED, utf8Encode('saved')]])),
-    });
-    const snapshots = await FileSnapshotStore.open({ files, folder: `${folder}/snapshots`, runtime });
-    return assembleStorage({
-      durability: files.durability,
-      log: (worker) => openLog({ ...options, folder }, `log-${worker}`, identity),
-      snapshots,
-      catalog,
-      async release() {
-        try {
-          await identity.close();
-        } finally {
-          await lock.release();
-        }
-      },
-    });
-  } catch (error) {
-    await lock.release();
-    throw error;
-  }
-}
-
-/** Identity and catalog have the same format. If one was copied over the other, the names in it show that. */
-function checkNames(names: Iterable<string>, path: string): void {
-  for (const name of names) {
-    if (name !== CATALOG_SAVED && !LOG_NAME.test(name))
-      throw corrupt(path, 0, `unexpected entry '${name}' in the identity file`);
-  }
+  return openStorageFolder({
+    files,
+    runtime,
+    folder,
+    log: (worker, identity) => openLog({ ...options, folder }, `log-${worker}`, identity),
+  });
 }
 
 /** Opens the log with the id that `identity` has for it, or records the id of a new log there. */

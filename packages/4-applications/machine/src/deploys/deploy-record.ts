@@ -28,7 +28,7 @@ export interface DeployRecord {
   readonly firstDeploys: readonly (readonly [release: number, deploy: number])[];
   /** The digest of the code of the last releases, each with the number of its first deploy. */
   readonly digests?: readonly (readonly [digest: number, deploy: number])[];
-  /** The first deploys of the releases that members have gone back from, that were withdrawn, or that most never had. */
+  /** The first deploys of the releases that members have gone back from, were withdrawn, or most never had. */
   readonly takenBack?: readonly number[];
   /** For a typed machine: the names of its commands. */
   readonly commands?: readonly string[];

@@ -65,6 +65,7 @@ export class ControlPlane implements GroupObserver {
   readonly commands: ReplicaCommands;
   readonly decisions: MemberDecisions;
   readonly rebalancer: Rebalancer;
+  readonly splits: SplitDriver;
   readonly deadServers: DeadServers;
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
@@ -139,7 +140,7 @@ export class ControlPlane implements GroupObserver {
       measured,
     });
     const firstReplicas = new FirstReplicas(context);
-    const splits = new SplitDriver(context);
+    this.splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
     const thirdPlaces = new ThirdPlaces({
       ...options,
@@ -163,7 +164,7 @@ export class ControlPlane implements GroupObserver {
       demoteVoters(context),
       reportCordons(options.onEvent),
       reportPauses(options.onEvent),
-      (pass) => splits.reconcile(pass),
+      (pass) => this.splits.reconcile(pass),
       (pass) => repairs.reconcile(pass),
       (pass) => this.catchUp.reconcile(pass),
       (pass) => this.thirdVoter.reconcile(pass),

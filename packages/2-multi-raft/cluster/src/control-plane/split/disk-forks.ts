@@ -1,5 +1,6 @@
 // A parent on disk keeps the data of the leaving vShards frozen from `fork` until `release`, and each voter copies it
 // into the child's folder. The held fork has only what is in memory: the sessions, and the store of a group of tenants.
+import type { FlotillaError } from '@flotilla/errors';
 import type { Split } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
@@ -76,9 +77,25 @@ export interface DiskForks {
   deleteLeftovers(deletion: Deletion): Promise<void>;
 }
 
+/** What one node knows of the splits on its disk. */
+export interface DiskSplitReport {
+  /** Its copies. `copying` and `ready` come before the fork, and also before the split has begun. */
+  readonly copies: readonly {
+    readonly group: number;
+    readonly child: number;
+    readonly step: 'copying' | 'ready' | 'founding';
+    readonly copiedBytes: number;
+    /** An estimate; 0 if it is unknown. */
+    readonly totalBytes: number;
+  }[];
+  /** Why the last split of a group that this node has prepared did not begin, if that was lately. */
+  readonly refusals: readonly { readonly group: number; readonly error: FlotillaError }[];
+}
+
 /** What `SplitDriver` needs for groups on disk. */
 export interface DiskSteps extends SplitAnswers {
   reconcile(pass: Pass): void;
+  report(): DiskSplitReport;
   /** Whether this node has a copy for a child that waits for the fork. */
   hasCopy(child: number): boolean;
   /** On the parent's leader: resolves when the fork would make calls wait only briefly. */

@@ -1,4 +1,4 @@
-import { invalidArgument, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, invalidArgument, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { childrenOf, vshardsOfGroup } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
@@ -7,7 +7,14 @@ import type { FirstSnapshot } from '../../host/snapshot/first-snapshots.js';
 import type { SplittingMachine } from '../../host/split/group-splits.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { PendingSplit } from '../metadata/metadata-state.js';
-import { copiesBeforeSplit, type DiskForks, diskForksOf, type DiskSteps, type SplitContext } from './disk-forks.js';
+import {
+  copiesBeforeSplit,
+  type DiskForks,
+  diskForksOf,
+  type DiskSplitReport,
+  type DiskSteps,
+  type SplitContext,
+} from './disk-forks.js';
 import { deletionIn } from './leftover-deletion.js';
 import { hasCopiedMajority, POLL_MS, pollVoters, SplitPreparation } from './split-preparation.js';
 import type { CopyState, WantedCopy, WantedSplit } from './split-requests.js';
@@ -21,6 +28,8 @@ const UNASKED_MS = 15_000;
 const STRAGGLERS_MS = 10_000;
 /** The pause between two looks for copies to give up and for data to delete (ms). */
 const UPKEEP_MS = 1_000;
+/** How long the status says why a split did not begin (ms). */
+const REPORTED_MS = 900_000;
 
 /**
  * The steps that a split needs if the data is on disk.
@@ -35,6 +44,7 @@ export class DiskSplits implements DiskSteps {
   readonly #context: SplitContext;
   /** By parent. */
   readonly #preparations = new Map<number, SplitPreparation>();
+  readonly #refusals = new Map<number, { readonly error: FlotillaError; readonly atMs: number }>();
   /** By child. */
   readonly #copies = new Map<number, VoterCopy>();
   /** Resolves when all copies that were given up have left their folders. */
@@ -67,9 +77,12 @@ export class DiskSplits implements DiskSteps {
     const preparation = new SplitPreparation(this.#context, this, wanted);
     this.#preparations.set(parent, preparation);
     void preparation.begun
-      .catch((error: unknown) => {
-        if (!stopping.aborted)
-          onEvent({ name: 'split.deferred', group: parent, error: toFlotillaError(error).message });
+      .then(() => this.#refusals.delete(parent))
+      .catch((thrown: unknown) => {
+        const error = toFlotillaError(thrown);
+        if (stopping.aborted || error.code === 'Aborted') return;
+        this.#refusals.set(parent, { error, atMs: runtime.now() });
+        onEvent({ name: 'split.deferred', group: parent, error: error.message });
       })
       // A question that is on its way still gets the outcome.
       .then(() => Promise.allSettled([delay(runtime, POLL_MS, stopping)]))
@@ -136,6 +149,21 @@ export class DiskSplits implements DiskSteps {
     if (this.#copies.get(copy.split.child) !== copy) return;
     this.#copies.delete(copy.split.child);
     this.#removed = Promise.all([this.#removed, copy.end()]).then(() => undefined);
+  }
+
+  report(): DiskSplitReport {
+    const [copies, nowMs] = [[...this.#copies.values()], this.#context.runtime.now()];
+    return {
+      copies: copies.flatMap(({ split, failure, isFounding, isReady, copiedBytes, totalBytes }) => {
+        const step = isFounding ? 'founding' : isReady ? 'ready' : 'copying';
+        return failure === undefined
+          ? [{ group: split.parent, child: split.child, step, copiedBytes, totalBytes }]
+          : [];
+      }),
+      refusals: [...this.#refusals].flatMap(([group, { error, atMs }]) =>
+        nowMs < atMs + REPORTED_MS ? [{ group, error }] : [],
+      ),
+    };
   }
 
   hasCopy(child: number): boolean {

@@ -13,7 +13,7 @@ import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js'
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import { type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
+import { type DiskSplitReport, type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
 import { serveSplitRequests } from './split-requests.js';
 
 /** Options for a `SplitDriver`. */
@@ -53,6 +53,10 @@ export class SplitDriver {
   constructor(options: SplitDriverOptions) {
     this.#options = options;
     serveSplitRequests(options.peers, (parent) => this.#diskStepsOf(parent));
+  }
+
+  diskReport(): DiskSplitReport {
+    return this.#disk?.report() ?? { copies: [], refusals: [] };
   }
 
   /** Undefined unless this node has a replica of the group, whose data is on disk. */

@@ -9,6 +9,7 @@ import { paced } from '../host/snapshot/background-pace.js';
 import type { Snapshots } from '../host/snapshot/snapshots.js';
 import { knowsSplits } from '../host/split/group-splits.js';
 import type { ClusterNode } from './cluster-node.js';
+import { diskForksOf } from './split/disk-forks.js';
 
 /** The applied entry of a replica. Replicas at the same position have the same state. */
 export interface ReplicaPosition {
@@ -65,6 +66,11 @@ export class ReservedReplica {
       await replica.#released;
     });
     return await reserved.promise;
+  }
+
+  /** Whether its state may still have data of vShards that have left. */
+  get hasLeftovers(): boolean {
+    return diskForksOf(this.#group.machine)?.hasLeftovers === true;
   }
 
   /** @throws {FlotillaError} if the reservation has ended, or the replica has no usable state */

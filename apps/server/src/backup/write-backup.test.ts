@@ -1,4 +1,4 @@
-import { writeBackup, type WriteBackupOptions } from '@flotilla/client/internal/backup';
+import { momentLost, writeBackup, type WriteBackupOptions } from '@flotilla/client/internal/backup';
 import type { AccessState } from '@flotilla/cluster/internal';
 import { backupParts, inspectBackup } from '@flotilla/kv/internal/backup';
 import type { StoredPair } from '@flotilla/protocol/internal';
@@ -162,6 +162,21 @@ describe('a stale backup', () => {
     await world.settle(cluster.crash((await world.settle(cluster.leader('key')))!));
     await expect(fixture.backup()).rejects.toThrow(/no reachable server has the keys of group 1/);
   });
+});
+
+test('a backup gives up at its third lost moment, but not for those that splits take', async () => {
+  await using fixture = await Fixture.start();
+  const backUp = (losses: number, before: () => Promise<unknown>) =>
+    fixture.backup({
+      consistency: 'linearizable',
+      async *tenantsOf({ group, revision }) {
+        if (losses-- <= 0) return yield* [];
+        await before();
+        throw momentLost(group, revision);
+      },
+    });
+  await expect(backUp(3, async () => undefined)).rejects.toMatchObject({ code: 'NotReady' });
+  expect(await backUp(3, () => fixture.cluster.client.admin.split(1))).toMatchObject({ keys: KEYS, groups: 4 });
 });
 
 test('a backup says by the wall clock when each key expires, also after a split, and never too early', async () => {

@@ -63,8 +63,11 @@ test('a moment does not rely on the pause', async () => {
   await check();
 });
 
-test('a point during a split has each key once', async () => {
-  const cluster = await new MachineCluster(false).begin();
+test.each([
+  ['in memory', false],
+  ['on disk', true],
+])('a point during a split, and one right after it, has each key once: %s', async (_, isOnDisk) => {
+  const cluster = await new MachineCluster(isOnDisk).begin();
   const mark = startChains(cluster);
   for (const group of [1, 2, 3]) {
     const check = await mark();
@@ -72,6 +75,7 @@ test('a point during a split has each key once', async () => {
     await cluster.virtual.advance(40 * group);
     expect(await cluster.takePoint()).toMatchObject(STORED);
     await cluster.settle(split);
+    expect(await cluster.takePoint()).toMatchObject(STORED);
     await check();
   }
 });

@@ -32,6 +32,13 @@ class ForkingMachine extends RecordingMachine {
   }
 }
 
+class SplittingDiskMachine extends DiskMachine {
+  dropVshard(vshard: number): boolean {
+    this.state.applied = this.state.applied.filter(({ text }) => Number.parseInt(text, 10) !== vshard);
+    return false;
+  }
+}
+
 export class Member extends TestNode {
   readonly machineDisk = new MachineDisk();
   source!: MemberSource;
@@ -54,7 +61,8 @@ export class Member extends TestNode {
       runtime,
       transports: [transport],
       storage: Object.defineProperty(storage, 'machineFolders', { value: this.machineDisk }),
-      stateMachine: () => new SessionStateMachine(isOnDisk ? new DiskMachine(this.machineDisk) : new ForkingMachine()),
+      stateMachine: () =>
+        new SessionStateMachine(isOnDisk ? new SplittingDiskMachine(this.machineDisk) : new ForkingMachine()),
       metadataStateMachine: () => machines.newRecordMachine(),
       adminOnly: true,
     });

@@ -46,6 +46,7 @@ export {
   storedKeyOfTenant,
   tenantOfStoredKey,
   type TenantRecord,
+  vshardOfTenant,
 } from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant, type SourceFile } from './admin/admin-requests.js';
 export { historyOfTenant, READ_HISTORY, type RunMigration } from './admin/tenant-history.js';

@@ -100,12 +100,16 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       return { summary, unreachable: isStale ? silentEndpoints(answers).sort() : [] };
     } catch (error) {
       const isMomentLost = !isStale && isFlotillaError(error, 'Compacted');
-      if (isMomentLost && ++lostMoments === LOST_MOMENTS_MAX)
-        throw noMoment('keep the moment of the backup, because they restarted or its reader paused for over a minute');
       const isOutdated = isMomentLost || isFlotillaError(error, 'WrongOwner');
       if (!isOutdated && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
       const earlier = source;
       source = await sourceOf(options);
+      // A split loses the moment of the tenants that leave. Groups never merge, so that cannot go on for ever.
+      const hasSplit = source.layout.groups.length > earlier.layout.groups.length;
+      if (isMomentLost && !hasSplit && ++lostMoments === LOST_MOMENTS_MAX) {
+        await source.release?.();
+        throw noMoment('keep the moment of the backup, because they restarted or its reader paused for over a minute');
+      }
       // A stale backup also starts again without a server that has stopped meanwhile, or a replica that has moved.
       const hasStopped = silentEndpoints(source.answers).length > silentEndpoints(answers).length;
       if (isOutdated || hasStopped) continue;

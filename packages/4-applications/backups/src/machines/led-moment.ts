@@ -120,9 +120,11 @@ function replicaOf({ group, replica }: LedGroup): ReservedReplica {
   return replica;
 }
 
-/** @throws {FlotillaError} NotReady if the group has a child that the writer does not know */
+/** @throws {FlotillaError} NotReady if the group has a child that the writer does not know, or still has its data */
 function positionOf(led: LedGroup): GroupPosition {
   const position = replicaOf(led).position();
   if (position.splits !== led.splits) throw notReady(`group ${led.group} is being split`);
+  // A restore forgets the splits, so nothing would ever delete that data.
+  if (replicaOf(led).hasLeftovers) throw notReady(`group ${led.group} is deleting the data that a split has moved`);
   return { ...position, group: led.group };
 }

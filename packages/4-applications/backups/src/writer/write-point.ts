@@ -15,6 +15,7 @@ import type { PointFacts } from '../format/index-format.js';
 import type { ListedTenant } from '../format/listed-tenant.js';
 import type { IndexName } from '../format/object-names.js';
 import { copyGroup, type Pass } from './copy-group.js';
+import { followSplits } from './moved-tenants.js';
 import type { RunOutput } from './run-output.js';
 
 /** So many groups are copied at once, so that the round trips of one do not leave the link idle. */
@@ -64,6 +65,7 @@ export async function writePoint(context: PointContext, output: RunOutput): Prom
       const now = { layout: source.layout, answers: await statusesOf(context) };
       const head = headOf(now, { clusterId: context.client.clusterId, time, software: context.software });
       const [hasTenants, access] = [head.hasTenants === true, await newestAccess(context, answers)];
+      followSplits(output.open.entries, source.layout);
       const knownKeys = output.open.entries.keysByPrefix('rcb');
       lacked = await copyGroups({ ...context, signal: end.signal, source, output, hasTenants, knownKeys }, end);
       point = { head, hasTenants, access, revisions: moment.groups.map(({ revision }) => revision) };

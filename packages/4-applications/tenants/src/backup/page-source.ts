@@ -96,6 +96,8 @@ export class PageSource {
   async #read(group: number, { key, version, page }: PagesQuestion, count: number): Promise<Uint8Array | undefined> {
     const { node, replicas, signal } = this.#member;
     const { kept, large, directory } = await replicas.caughtUp(node, group, signal);
+    // The kept pages of a version need the rest of its file, which a parent deletes after a split.
+    if (directory.hasLeft(key)) return undefined;
     const isUnfinished = large.isUnfinished(key) && directory.get(key)?.version === version;
     return isUnfinished ? new Uint8Array(0) : kept.read(key, version, page, count);
   }

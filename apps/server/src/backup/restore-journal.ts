@@ -25,6 +25,8 @@ export interface UnfinishedRestore {
   /** What they stood for. */
   readonly cluster: string;
   readonly timeMs: number;
+  /** Those that the named groups had in the first run. */
+  readonly vshards?: readonly number[] | undefined;
   readonly runs: readonly RestoreRun[];
 }
 

@@ -4,9 +4,9 @@ import { invalidArgument, isFlotillaError } from '@flotilla/errors/internal';
 import { openError } from '@flotilla/node/internal';
 import { readTextFile } from '@flotilla/storage-node/internal';
 import { checkTenantKey } from '@flotilla/tenants/internal';
-import { checkGroups, groupOfTenant } from '../commands/tenant-options.js';
+import { isInVshards, vshardsOfGroups } from '../commands/tenant-options.js';
 import { NotFound } from '../errors/exit-code.js';
-import { marksOfRuns } from './restore-journal.js';
+import { marksOfRuns, type UnfinishedRestore } from './restore-journal.js';
 
 export interface SelectionOptions {
   readonly keysFrom?: string;
@@ -20,6 +20,8 @@ export interface TenantSelection {
   readonly listed: ReadonlySet<string> | undefined;
   /** For a qualified key of the same database. */
   readonly includes: (key: string) => boolean;
+  /** Those of the groups, if groups were named. */
+  readonly vshards?: readonly number[];
   /** The same for each spelling of one selection. */
   readonly identity: unknown;
 }
@@ -43,16 +45,26 @@ export async function selectionOf(
     return { listed: undefined, includes: (key) => marks.get(key) !== undefined, identity: { restoredBy } };
   }
   if (groups !== undefined) {
-    checkGroups(client, groups);
+    const vshards = vshardsOfGroups(client, groups);
     return {
       listed: undefined,
-      includes: (key) => groups.includes(groupOfTenant(client, key)),
+      includes: isInVshards(vshards),
+      vshards,
       identity: [...new Set(groups)].toSorted((one, other) => one - other),
     };
   }
   const given = keysFrom === undefined ? keys : await keysIn(keysFrom);
   const listed = new Set(given.map((key) => checkTenantKey(key, database)));
   return { listed, includes: (key) => listed.has(key), identity: [...listed].toSorted() };
+}
+
+/** A group may have been split since the first run of a restore. Its tenants of that time are still meant. */
+export function continuedSelection(
+  selection: TenantSelection,
+  earlier: UnfinishedRestore | undefined,
+): TenantSelection {
+  const vshards = earlier?.vshards;
+  return vshards === undefined ? selection : { ...selection, includes: isInVshards(vshards), vshards };
 }
 
 /** A line of `tenant list` begins with the key and a tab. The tenant without a key has nothing before the tab. */

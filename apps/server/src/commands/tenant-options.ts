@@ -51,10 +51,17 @@ export function checkDatabase(reports: readonly NodeReport[], database: string |
 }
 
 /** @throws {FlotillaError} InvalidArgument */
-export function checkGroups({ layout }: FlotillaClient, groups: readonly number[]): void {
+export function vshardsOfGroups({ layout }: FlotillaClient, groups: readonly number[]): number[] {
   const unknown = groups.find((group) => !layout.groups.includes(group));
   if (unknown !== undefined)
     throw invalidArgument('group', `there is no group ${unknown}; the tenants are in ${groupList(layout.groups)}`);
+  return layout.vshards.flatMap((group, vshard) => (groups.includes(group) ? vshard : []));
+}
+
+/** Unlike its group, the vShard of a tenant stays the same through a split. The result takes a qualified key. */
+export function isInVshards(vshards: readonly number[]): (key: string) => boolean {
+  const wanted = new Set(vshards);
+  return (key) => wanted.has(vshardOfKey(headOfTenant(key)));
 }
 
 export function groupOfTenant(client: FlotillaClient, key: string): number {

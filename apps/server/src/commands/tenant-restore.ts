@@ -13,7 +13,7 @@ import { marksOfRuns, RestoreJournal, type RestoreRun, type UnfinishedRestore } 
 import { planRestore, type RestorePlan, type RestoreSource } from '../backup/restore-plan.js';
 import { restoreTenants } from '../backup/restore-tenants.js';
 import { temporaryFolderFor } from '../backup/temporary-folder.js';
-import { selectionOf, type SelectionOptions } from '../backup/tenant-selection.js';
+import { continuedSelection, selectionOf, type SelectionOptions } from '../backup/tenant-selection.js';
 import { prepareUndo, undoCommand, undoJson, undoLines, type UndoOptions } from '../backup/undo-point.js';
 import { interruption } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
@@ -62,8 +62,8 @@ async function restore(
   { location, keys }: { readonly location: string; readonly keys: readonly string[] },
   options: RestoreOptions,
 ): Promise<void> {
-  const selection = await selectionOf(client, database, keys, options);
-  const journal = new RestoreJournal(client, database, selection.identity);
+  const typed = await selectionOf(client, database, keys, options);
+  const journal = new RestoreJournal(client, database, typed.identity);
   const last = options.restart === true ? undefined : await journal.unfinished();
   const request = JSON.stringify([location, options.at, options.cluster]);
   const from = await sourceFor(location, options, client, last?.request === request ? last : undefined);
@@ -74,6 +74,7 @@ async function restore(
   const contents = await backup.contents([recordsPrefixOf(database)]);
   const { clusterId: cluster, time: timeMs } = contents.head;
   const continued = last?.cluster === cluster && last.timeMs === timeMs ? last : undefined;
+  const selection = continuedSelection(typed, continued);
   const source = { client, database, backup, contents, scratch, signal, historyInFile: await loadHistoryReader() };
   const earlierRuns = continued?.runs ?? [];
   const marks = await marksOfRuns(
@@ -115,7 +116,7 @@ async function restore(
       ),
     )
     .flatMap((each) => commandOf(each) ?? []);
-  await journal.begin({ request, cluster, timeMs, runs: [...earlierRuns, run] });
+  await journal.begin({ request, cluster, timeMs, vshards: selection.vshards, runs: [...earlierRuns, run] });
   const outcome: Outcome = { restored: 0, failed: [], warnings: [] };
   const linesToUndo = (): string[] => [
     ...undoLines(outcome.restored === 0 ? undefined : commandOf(run)),

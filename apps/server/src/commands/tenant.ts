@@ -34,8 +34,9 @@ import { copyFromCommand } from './tenant-copy-from.js';
 import { havingRun, migrationId } from './tenant-histories.js';
 import {
   checkDatabase,
-  checkGroups,
   groupOfTenant,
+  isInVshards,
+  vshardsOfGroups,
   KEY_HELP,
   subcommand,
   type TenantOptions,
@@ -93,9 +94,9 @@ function listCommand(): Command {
     .action((options: ListOptions) =>
       withTenants(options, async (client, database) => {
         const { prefix = '', group: groups, ran } = options;
-        checkGroups(client, groups ?? []);
+        const isInGroups = groups && isInVshards(vshardsOfGroups(client, groups));
         const isWanted = ({ key }: TenantFacts): boolean =>
-          groups?.includes(groupOfTenant(client, checkTenantKey(key ?? undefined, database))) ?? true;
+          isInGroups?.(checkTenantKey(key ?? undefined, database)) ?? true;
         for (let [left, cursor] = [options.limit ?? Infinity, undefined as string | undefined]; left > 0;) {
           const limit = (groups ?? ran) === undefined ? Math.min(left, PAGE_TENANTS) : PAGE_TENANTS;
           const page = await tenantPage(client, database, { prefix, limit, cursor });

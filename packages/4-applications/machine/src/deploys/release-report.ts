@@ -2,7 +2,7 @@
 import { peersOf, type ReadinessCheck } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { DeploysReport } from '@flotilla/kv/internal/endpoint';
-import { DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
+import { canaryGroupsOf, DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
 import { leads } from '../leader/leadership.js';
 import type { DeployMember } from './deploy-member.js';
 import type { Deploys } from './deploys.js';
@@ -29,13 +29,13 @@ export function reportOfDeploys(
 }
 
 function rolloutOf({ rollout, node }: DeployMember, groups: readonly number[]): NonNullable<DeploysReport['rollout']> {
-  const { version, withdrawn, canary } = rollout.record;
+  const { version, withdrawn } = rollout.record;
   const canRun = (group: number, id: number): boolean =>
     rollout.mayRun(group, id) && (id === node.nodeId || peersOf(node)?.isAlive(id) === true);
   const blockedGroups = groups.filter(
     (group) => leads(node, group) && !node.groupStatus(group).members.some((id) => canRun(group, id)),
   );
-  return { version, withdrawn, canaryGroups: canary?.groups ?? [], blockedGroups };
+  return { version, withdrawn, canaryGroups: canaryGroupsOf(rollout.record, node.routing()), blockedGroups };
 }
 
 function releaseOf(deploys: Deploys, { rollout }: DeployMember): NonNullable<DeploysReport['release']> {

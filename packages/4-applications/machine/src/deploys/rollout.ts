@@ -3,6 +3,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
 import {
+  isInCanary,
   NO_ROLLOUT,
   type ReleaseStanding,
   type RolloutRecord,
@@ -20,12 +21,12 @@ export class Rollout {
   changes = 0;
   /** False until this member knows that it has missed no change from before its start. It runs no code until then. */
   isCurrent = false;
-  readonly #node: Pick<ClusterNode, 'nodeId'>;
+  readonly #node: Pick<ClusterNode, 'nodeId' | 'routing'>;
   readonly #releasesOf: ReleasesOf;
   readonly #listeners = new Set<() => void>();
 
   /** @param releasesOf Those of a member's machines, as far as they are known */
-  constructor(node: Pick<ClusterNode, 'nodeId'>, releasesOf: ReleasesOf) {
+  constructor(node: Pick<ClusterNode, 'nodeId' | 'routing'>, releasesOf: ReleasesOf) {
     this.#node = node;
     this.#releasesOf = releasesOf;
   }
@@ -44,7 +45,7 @@ export class Rollout {
   }
 
   isCanary(group: number): boolean {
-    return this.record.canary?.groups.includes(group) === true;
+    return this.record.canary !== undefined && isInCanary(this.record, this.#node.routing(), group);
   }
 
   /** Whether a member may run its code in a group. */

@@ -1,6 +1,8 @@
 import { type CommandOptions, FlotillaClient, type Tenants } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
+import { lineageOf, type RoutingTable } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { vshardOfTenant } from '@flotilla/tenants/internal';
 import { InvariantViolation, violated } from '../invariants/invariant.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
 import { groupOfTenant, settledFileOf } from '../tenants/tenant-copies.js';
@@ -23,8 +25,8 @@ export class CanaryWorkload implements Workload {
   readonly #members: TenantMembers;
   readonly #runtime: Runtime;
   readonly #sent: SentEntry[] = [];
-  /** The group of each tenant that gets calls, by its key. */
-  readonly #groups = new Map<string, number>();
+  /** The tenants that get calls. */
+  readonly #keys: string[] = [];
   /** The tenants that may meet the destructive release. */
   readonly #canaries = new Set<string>();
   readonly #met = new Set<FunctionKind>();
@@ -61,21 +63,17 @@ export class CanaryWorkload implements Workload {
     work.catch((error: unknown) => void (this.#failure ??= error as Error));
   }
 
-  get #keys(): string[] {
-    return [...this.#groups.keys()];
-  }
-
   get #tenants(): Tenants<CanaryCalls> {
     return (this.#client as FlotillaClient).machine<CanaryCalls>();
   }
 
   async #operate(): Promise<void> {
     const [{ releases }, { cluster, prng }] = [this.#client as FlotillaClient, this.#context];
-    const groups = await this.#hold();
+    await this.#hold();
     const anyMember = (): SimulatedNode => prng.pick([...cluster.nodes.values()]);
     let id = await this.#deployTo(anyMember());
     // This restarts the first member, or moves the release to a member with a replica of the canary's group.
-    do id = (await this.#deployTo(this.#replicaOf(groups) ?? anyMember())) ?? id;
+    do id = (await this.#deployTo(this.#replicaOfCanary() ?? anyMember())) ?? id;
     while (id === undefined || this.#met.size < FUNCTION_KINDS.length);
     await this.#repeat((options) => this.#tenants.migrateAll(options));
     await this.#repeat((options) => releases.withdraw(id, options));
@@ -83,20 +81,31 @@ export class CanaryWorkload implements Workload {
     this.#isWithdrawn = true;
     this.#note('withdrawn');
     await this.#addTenants('late');
-    await this.#deployTo(this.#replicaOf(groups) ?? anyMember());
+    await this.#deployTo(this.#replicaOfCanary() ?? anyMember());
     await this.#addTenants('last');
   }
 
-  /** Resolves to the canary's groups. A sole group cannot be held, so then only the withdrawal protects its tenants. */
-  async #hold(): Promise<readonly number[]> {
-    const { releases } = this.#client as FlotillaClient;
-    let groups: readonly number[] = [...new Set(this.#groups.values())];
+  /** A sole group cannot be held, so then only the withdrawal protects its tenants. */
+  async #hold(): Promise<void> {
+    const { releases, layout } = this.#client as FlotillaClient;
+    let { groups }: { readonly groups: readonly number[] } = layout;
     if (groups.length > 1) {
       ({ groups } = await this.#repeat((options) => releases.hold({ groups: 1 }, options)));
       this.#note('held');
     }
-    for (const [key, group] of this.#groups) if (groups.includes(group)) this.#canaries.add(key);
-    return groups;
+    // A split may have made the held group since the first tenants came.
+    const routing = await this.#routingWith(groups);
+    await this.#addTenants('held', routing);
+    for (const key of this.#keys)
+      if (lineageOf(routing, groupIn(routing, key)).some((group) => groups.includes(group))) this.#canaries.add(key);
+  }
+
+  /** Waits for a member that routes to all of these groups. */
+  async #routingWith(groups: readonly number[]): Promise<RoutingTable> {
+    for (; ; await delay(this.#runtime, TIMES.poll)) {
+      const routing = this.#context.cluster.readyNode()?.routing();
+      if (routing !== undefined && groups.every((group) => routing.vshards.includes(group))) return routing;
+    }
   }
 
   #note(state: string): void {
@@ -104,9 +113,11 @@ export class CanaryWorkload implements Workload {
     this.#context.cluster.injected(`canary: ${state}`);
   }
 
-  /** A computer with a replica of one of these groups, and if possible the one that has the release already. */
-  #replicaOf(groups: readonly number[]): SimulatedNode | undefined {
-    const replicas = [...this.#context.cluster.nodes.values()].filter(({ running }) =>
+  /** A computer with a replica of a tenant of the canary, and if possible the one that has the release already. */
+  #replicaOfCanary(): SimulatedNode | undefined {
+    const { cluster } = this.#context;
+    const groups = Array.from(this.#canaries, (key) => groupOfTenant(cluster, key));
+    const replicas = [...cluster.nodes.values()].filter(({ running }) =>
       running?.groupStatuses().some(({ group }) => groups.includes(group)),
     );
     return replicas.find((node) => node === this.#holder) ?? replicas[0];
@@ -132,12 +143,11 @@ export class CanaryWorkload implements Workload {
   }
 
   /** Adds one tenant to each group, and waits until all tenants have answered. */
-  async #addTenants(prefix: string): Promise<void> {
-    const { cluster } = this.#context;
-    while (cluster.readyNode() === undefined) await delay(this.#runtime, TIMES.poll);
-    const candidates = Array.from({ length: 20 * cluster.groups.length }, (_, at) => `${prefix}${at}`);
-    const byGroup = new Map(candidates.map((key) => [groupOfTenant(cluster, key) ?? 0, key]));
-    for (const [group, key] of byGroup) this.#groups.set(key, group);
+  async #addTenants(prefix: string, known?: RoutingTable): Promise<void> {
+    const routing = known ?? (await this.#routingWith([]));
+    const lacking = new Set(routing.vshards);
+    for (let at = 0; lacking.size > 0; at++)
+      if (lacking.delete(groupIn(routing, prefix + at))) this.#keys.push(prefix + at);
     await Promise.all(this.#keys.map((key) => this.#repeat((options) => this.#add(this.#tenants, key, options))));
   }
 
@@ -231,4 +241,8 @@ export class CanaryWorkload implements Workload {
   async close(): Promise<void> {
     await this.#client?.close();
   }
+}
+
+function groupIn({ vshards }: RoutingTable, key: string): number {
+  return vshards[vshardOfTenant(key)] as number;
 }

@@ -25,7 +25,7 @@ export { connectKvClient, kvRevisionOf, openingPutEntries } from './subjects/kv-
 export { kvSubject } from './subjects/kv-subject.js';
 export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
-export { automaticBackupSubject, databaseSubject } from './subjects/database-subject.js';
+export { automaticBackupSubject, databaseSubject, splitBackupSubject } from './subjects/database-subject.js';
 export { canarySubject, deploySubject, machineDeploySubject, mistakeSubject } from './subjects/deploy-subject.js';
 export { asynchronousSubject, diskSubject, engineSplitSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';

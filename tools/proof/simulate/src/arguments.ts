@@ -14,6 +14,7 @@ import {
   mistakeSubject,
   searchSubject,
   shopSubject,
+  splitBackupSubject,
   tenantSplitSubject,
   tenantSubject,
   warehouseSubject,
@@ -77,7 +78,8 @@ export type SubjectName =
   | 'canary'
   | 'machine-deploys'
   | 'databases'
-  | 'automatic-backups';
+  | 'automatic-backups'
+  | 'backup-splits';
 
 const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
   kv: (): Subject => kvSubject,
@@ -98,6 +100,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   'machine-deploys': machineDeploySubject,
   databases: databaseSubject,
   'automatic-backups': automaticBackupSubject,
+  'backup-splits': splitBackupSubject,
 };
 
 export function subjectName(text: string): SubjectName {

@@ -12,7 +12,7 @@ import { HAS_NEW_ARGUMENT, type JobCalls, PERIOD_MS, THROWS, WORKS } from './job
 import type { Release } from './releases.js';
 import { Rollout } from './rollout.js';
 
-const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
+export const KEYS: readonly string[] = ['a', 'b', 'c', 'd', 'e', 'f'];
 const RELEASES = [THROWS, WORKS, HAS_NEW_ARGUMENT, WORKS, THROWS, HAS_NEW_ARGUMENT, WORKS];
 /** In virtual ms. */
 const TIMES = { call: 5_000, patient: 60_000, pauseMax: 1_000 };

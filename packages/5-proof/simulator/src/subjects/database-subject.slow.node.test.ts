@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { simulate, type SimulateOptions } from '../simulate.js';
-import { automaticBackupSubject, databaseSubject } from './database-subject.js';
+import { ACCOUNT_VSHARDS } from '../tenants/mixed-bank.js';
+import { automaticBackupSubject, databaseSubject, splitBackupSubject } from './database-subject.js';
+import { withFrequentSplits } from './frequent-splits.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -27,4 +29,19 @@ test('every listed point of automatic backups restores to the right sum, though 
   const subject = await automaticBackupSubject();
   const { violations } = await simulate({ ...PLAN, mode: 'liveness', subject, seeds: { from: 1, to: 1 } });
   expect(violations.map(({ violation }) => violation)).toEqual([]);
+});
+
+test.for([
+  ['backup file', async () => withFrequentSplits(await databaseSubject(), ACCOUNT_VSHARDS)],
+  ['point', splitBackupSubject],
+] as const)('through splits, timers, effects and messages run once, and each %s restores', async ([, subjectOf]) => {
+  const result = await simulate({
+    ...PLAN,
+    faults: ['transfer', 'kill'],
+    faultsMs: 24_000,
+    subject: await subjectOf(),
+    seeds: { from: 1, to: 1 },
+  });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('split')).toBeGreaterThan(1);
 });

@@ -2,9 +2,10 @@ import { deploysOf, machinesByName, type MachinesByName, storesOfMachines } from
 import type { Gateway } from '@flotilla/gateway';
 import { type SqliteDefinition, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { StoredPoints } from '../backups/stored-points.js';
-import { DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
+import { ACCOUNT_VSHARDS, DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
 import { BackupWorkload, type Bank } from './backup-workload.js';
+import { withFrequentSplits } from './frequent-splits.js';
 import { withRestoredCopy } from './restored-copy.js';
 import type { Subject, WorkloadContext } from './subject.js';
 
@@ -19,6 +20,11 @@ export function databaseSubject(): Promise<Subject> {
 /** The same with automatic backups, whose store fails and whose writers crash. Every listed point is restored. */
 export function automaticBackupSubject(): Promise<Subject> {
   return mixedBankWith((context) => new StoredPoints(context));
+}
+
+/** The same while the groups of the accounts are split again and again. */
+export async function splitBackupSubject(): Promise<Subject> {
+  return withFrequentSplits(await automaticBackupSubject(), ACCOUNT_VSHARDS);
 }
 
 async function mixedBankWith(pointsOf: (context: WorkloadContext) => StoredPoints | undefined): Promise<Subject> {

@@ -1,6 +1,10 @@
+import { VSHARD_COUNT } from '@flotilla/routing';
+import { vshardOfTenant } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
+import { KEYS } from '../deploys/mistake-workload.js';
 import { simulate, type SimulateOptions } from '../simulate.js';
 import { canarySubject, deploySubject, machineDeploySubject, mistakeSubject } from './deploy-subject.js';
+import { withFrequentSplits } from './frequent-splits.js';
 
 const PLAN: Omit<SimulateOptions, 'seeds'> = {
   mode: 'safety',
@@ -30,6 +34,20 @@ test('after bad releases, restores and a retry, each tenant has one recurring jo
   expect([...result.counts.keys()]).toEqual(
     expect.arrayContaining(['retry: Error', 'retry: RestoredError', 'retry: MissingCodeError']),
   );
+});
+
+test('restores of tenants and their recurring jobs go on through splits', async () => {
+  const subject = withFrequentSplits(await mistakeSubject(), KEYS.map(vshardOfTenant));
+  const result = await simulate({ ...PLAN, nodes: 3, subject, seeds: { from: 1, to: 2 } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('split')).toBeGreaterThan(2);
+});
+
+test('a held release stays within its canary through splits', async () => {
+  const subject = withFrequentSplits(await canarySubject(), [...Array(VSHARD_COUNT).keys()]);
+  const result = await simulate({ ...PLAN, nodes: 3, subject, seeds: { from: 1, to: 2 } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('split')).toBeGreaterThan(2);
 });
 
 test.for([3, 5])('on %i members, only the canary runs a held release, and no tenant a withdrawn one', async (nodes) => {

@@ -2,6 +2,8 @@
 // messages.
 import type { FlotillaClient } from '@flotilla/client';
 import { type AnyMachine, databaseMachine, defineMachine } from '@flotilla/machine/internal';
+import { headKeyOf } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
 import { violated } from '../invariants/invariant.js';
@@ -11,6 +13,9 @@ export const DATABASES = ['savings', 'loans'] as const;
 const KINDS = ['savings', 'loans', 'wallet'] as const;
 /** Each kind has the same ones, which must not be confused. */
 const KEYS = ['key 0', 'key 1', 'ada'];
+export const ACCOUNT_VSHARDS: readonly number[] = /* @__PURE__ */ KINDS.flatMap((kind) =>
+  KEYS.map((key) => vshardOfKey(headKeyOf(key, kind))),
+);
 const RECEIPTS = '{till}/';
 /** The bytes beside a transfer. The last takes several entries of the log, and several steps of a copy. */
 const PADDING = [...Array.from({ length: 40 }, () => 0), 5_000, 5_000, 5_000, 1_300_000];

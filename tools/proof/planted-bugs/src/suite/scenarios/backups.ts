@@ -1,4 +1,4 @@
-import { automaticBackupSubject, backupSubject } from '@flotilla/simulator/internal';
+import { automaticBackupSubject, backupSubject, splitBackupSubject } from '@flotilla/simulator/internal';
 import type { SimulatedNode } from '@flotilla/simulator';
 import { idOf } from './scenario-run.js';
 import type { Scenarios } from './scenario.js';
@@ -29,6 +29,14 @@ export const BACKUP_SCENARIOS: Scenarios = {
   // The subject's own writers crash, its store fails, and some tenants are damaged for longer than the retention.
   'points-are-stored': {
     subject: automaticBackupSubject,
+    faultsMs: 24_000,
+    config: { numGroups: 2, compaction: { entries: 200 } },
+    workload: { clients: 1, pauseMs: 200 },
+    play: () => Promise.resolve(),
+  },
+  // The same, while the subject's operator splits the groups of the tenants.
+  'points-across-splits': {
+    subject: splitBackupSubject,
     faultsMs: 24_000,
     config: { numGroups: 2, compaction: { entries: 200 } },
     workload: { clients: 1, pauseMs: 200 },

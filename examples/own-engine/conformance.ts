@@ -12,5 +12,6 @@ machineConformance(
     create: () => new LevelCounters(),
     commands: names.map(encode),
     questions: [...new Set(names), 'never counted'].map(encode),
+    keyOf: (name) => name,
   },
 );

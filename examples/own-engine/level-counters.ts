@@ -11,7 +11,7 @@ import {
 } from 'flotilla';
 
 const NAME_BYTES_MAX = 1_024;
-/** Counters in one chunk of a snapshot. */
+/** Counters in one chunk of a snapshot, and in one step of a deletion. */
 const PAGE_SIZE = 1_000;
 
 type Entry = [name: string, count: string];
@@ -20,7 +20,7 @@ export class LevelCounters implements StateMachine {
   #db!: ClassicLevel;
   /** The counts since the last checkpoint. In LevelDB, they would survive a crash, and the replay would add again. */
   readonly #unsaved = new Map<string, string>();
-  /** The prefix of the counters' keys. A restore writes under a new prefix, and so leaves the old state intact. */
+  /** The prefix of all keys of the state. A restore writes under a new prefix, and so leaves the old state intact. */
   #prefix = '';
   /** Whether LevelDB may have counters under other prefixes, which the next checkpoint deletes. */
   #hasGarbage = true;
@@ -65,7 +65,8 @@ export class LevelCounters implements StateMachine {
 
   async checkpoint(record: Uint8Array): Promise<void> {
     const batch = this.#db.batch();
-    for (const [name, count] of this.#unsaved) batch.put(this.#prefix + name, count);
+    for (const [name, count] of this.#unsaved)
+      for (const { key, value } of putsOf(this.#prefix, name, count)) batch.put(key, value);
     batch.put('prefix', this.#prefix).put('record', record, { valueEncoding: 'view' });
     await batch.write({ sync: true });
     // Only now, since queries go on during the write.
@@ -75,7 +76,7 @@ export class LevelCounters implements StateMachine {
 
   // No copy is needed: a snapshot follows a checkpoint, and the next checkpoint waits until the snapshot is released.
   snapshot(): PinnedSnapshot {
-    const [db, prefix] = [this.#db, this.#prefix];
+    const [db, prefix] = [this.#db, countsIn(this.#prefix)];
     return {
       async *read() {
         await using entries = db.iterator({ gte: prefix, lt: endOf(prefix) });
@@ -97,11 +98,20 @@ export class LevelCounters implements StateMachine {
       const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
       rest = lines.pop() ?? '';
       const entries = lines.map((line) => JSON.parse(line) as Entry);
-      const puts = entries.map(([name, value]) => ({ type: 'put' as const, key: prefix + name, value }));
+      const puts = entries.flatMap(([name, count]) => putsOf(prefix, name, count));
       await this.#db.batch(puts, { sync: true });
     }
     this.#prefix = prefix;
     this.#unsaved.clear();
+  }
+
+  // With this method, groups can be split. No replay needs these counters, so they may leave LevelDB at once.
+  async dropVshard(vshard: number): Promise<boolean> {
+    const list = namesIn(this.#prefix, vshard);
+    const listed = await this.#db.keys({ gte: list, lt: endOf(list), limit: PAGE_SIZE }).all();
+    const keys = listed.flatMap((key) => [key, countsIn(this.#prefix) + key.slice(list.length)]);
+    await this.#db.batch(keys.map((key) => ({ type: 'del', key })));
+    return listed.length === PAGE_SIZE;
   }
 
   async close(): Promise<void> {
@@ -109,7 +119,7 @@ export class LevelCounters implements StateMachine {
   }
 
   async #countOf(name: string): Promise<string> {
-    return this.#unsaved.get(name) ?? (await this.#db.get(this.#prefix + name)) ?? '0';
+    return this.#unsaved.get(name) ?? (await this.#db.get(countsIn(this.#prefix) + name)) ?? '0';
   }
 
   /** Merges the saved and the unsaved counters in the order of LevelDB, which is that of their names' bytes. */
@@ -118,8 +128,8 @@ export class LevelCounters implements StateMachine {
     const unsaved = Array.from(this.#unsaved, ([name, count]): [Buffer, string] => [Buffer.from(name), count])
       .filter(([name]) => name.compare(first) >= 0)
       .sort(([one], [other]) => other.compare(one));
-    const prefix = Buffer.from(this.#prefix);
-    const range = { gte: Buffer.concat([prefix, first]), lt: Buffer.from(endOf(this.#prefix)) };
+    const prefix = Buffer.from(countsIn(this.#prefix));
+    const range = { gte: Buffer.concat([prefix, first]), lt: Buffer.from(endOf(countsIn(this.#prefix))) };
     for await (const [key, count] of this.#db.iterator<Buffer, string>({ ...range, keyEncoding: 'buffer' })) {
       const name = key.subarray(prefix.length);
       const earlier = unsaved.splice(unsaved.findLastIndex(([each]) => each.compare(name) > 0) + 1);
@@ -139,6 +149,22 @@ export class LevelCounters implements StateMachine {
 /** It may be random, since no result, answer or snapshot contains it. */
 function newPrefix(): string {
   return `counts/${crypto.randomUUID()}/`;
+}
+
+function countsIn(prefix: string): string {
+  return `${prefix}by-name/`;
+}
+
+/** Lists the names of one vShard, so that `dropVshard` need not read the others. */
+function namesIn(prefix: string, vshard: number): string {
+  return `${prefix}by-vshard/${vshard}/`;
+}
+
+function putsOf(prefix: string, name: string, count: string): { type: 'put'; key: string; value: string }[] {
+  return [
+    { type: 'put', key: countsIn(prefix) + name, value: count },
+    { type: 'put', key: namesIn(prefix, vshardOfKey(name)) + name, value: '' },
+  ];
 }
 
 /** The first key after those with a prefix that ends in a slash: `0` follows `/` in ASCII. */

@@ -23,7 +23,7 @@ interface Point {
   readonly sentBefore: number;
 }
 
-test('each acknowledged key is counted and listed once through kill -9, new members and restores, on Node and Deno', async () => {
+test('each acknowledged key is counted and listed once through splits, kill -9, new members and restores, on Node and Deno', async () => {
   await using folder = await temporaryFolder();
   await using running = new AsyncDisposableStack();
   const ports = await freePorts(2 * RUNTIMES.length);
@@ -82,6 +82,9 @@ test('each acknowledged key is counted and listed once through kill -9, new memb
     return { time: (await client.admin.backupNow()).time, sure, sentBefore: sent };
   }
   const firstPoint = await takePoint();
+  // The writers go on, and the second point is of the new groups.
+  const { child } = await client.admin.split(1, { timeoutMs: PATIENCE_MS });
+  await client.admin.split(child, { timeoutMs: PATIENCE_MS });
 
   for (const at of [0, 1]) {
     // A stop takes a checkpoint, so the crash leaves some counters in LevelDB, and others only in the log.

@@ -49,6 +49,7 @@ export {
   applyAtOnce,
   applyChecked,
   type DiskMachine,
+  dropChecked,
   isOnDisk,
   pinChecked,
   queryChecked,

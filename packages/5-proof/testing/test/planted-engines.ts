@@ -4,6 +4,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { invalidArgument } from '@flotilla/errors/internal';
+import { vshardOfKey } from '@flotilla/routing';
 
 type Counts = Map<string, number>;
 
@@ -63,6 +64,14 @@ export class DiskEngine extends MemoryEngine {
   }
 
   async close(): Promise<void> {}
+}
+
+/** Can be split. It drops one key at a time. */
+export class SplittingEngine extends DiskEngine {
+  dropVshard(vshard: number): boolean {
+    const key = [...this.counts.keys()].find((each) => vshardOfKey(each) === vshard);
+    return key !== undefined && this.counts.delete(key);
+  }
 }
 
 /** Remembers its last checkpoint, for the bugs that write at another time. */
@@ -353,6 +362,50 @@ export const PLANTED_BUGS: readonly (readonly [check: string, bug: string, engin
       override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
         writeFileSync(`${this.file}.next`, '', { flag: 'wx' });
         await super.restore(chunks).finally(() => rmSync(`${this.file}.next`));
+      }
+    },
+  ],
+  [
+    'the commands of a vShard have the same results without those of the others',
+    'a result counts the keys of the whole group',
+    class extends SplittingEngine {
+      override countOf(key: Uint8Array): Uint8Array {
+        return utf8Encode(`${utf8Decode(super.countOf(key))} of ${this.counts.size}`);
+      }
+    },
+  ],
+  [
+    'dropVshard deletes all of its vShard, and nothing else',
+    'dropVshard deletes the later vShards too',
+    class extends SplittingEngine {
+      override dropVshard(vshard: number): boolean {
+        this.counts = new Map([...this.counts].filter(([key]) => vshardOfKey(key) < vshard));
+        return false;
+      }
+    },
+  ],
+  [
+    'dropVshard ends for a vShard without data',
+    'dropVshard returns whether the engine has any data',
+    class extends SplittingEngine {
+      override dropVshard(vshard: number): boolean {
+        return super.dropVshard(vshard) || this.counts.size > 0;
+      }
+    },
+  ],
+  [
+    'a restored state can be dropped, and the next checkpoint stores that',
+    'dropVshard uses an index that restore does not fill',
+    class extends SplittingEngine {
+      readonly applied = new Set<number | undefined>();
+
+      override apply(commands: readonly Command[]): Promise<Uint8Array[]> {
+        for (const { vshard } of commands) this.applied.add(vshard);
+        return super.apply(commands);
+      }
+
+      override dropVshard(vshard: number): boolean {
+        return this.applied.has(vshard) && super.dropVshard(vshard);
       }
     },
   ],

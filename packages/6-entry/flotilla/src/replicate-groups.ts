@@ -15,7 +15,7 @@ export interface BytesMemberOptions extends Omit<
   ServeOptions,
   'quotaBytes' | 'visitorQuotaBytes' | 'historyBytes' | 'historyVersions'
 > {
-  /** Makes a new, empty state machine each time it is called. A group is split only if the machine has `fork`. */
+  /** Makes a new, empty state machine each time it is called. Its groups split if it has `fork` or `dropVshard`. */
   readonly machine: () => StateMachine;
 }
 

@@ -13,7 +13,7 @@ function fullSource() {
     files: { pathsOf: () => ({}), disk: { open: () => undefined } },
     // Its copies wait for a large change, and so never end.
     large: { isUnfinished: (key: string) => key === 'a' },
-    directory: new Map([['large', { pages: 129 }]]),
+    directory: Object.assign(new Map([['large', { pages: 129 }]]), { checkOwns: () => undefined }),
   };
   const ask = (id: number, step?: number, key = 'a') =>
     copies.answer(replica as never, { key, id: String(id), step }).kind;

@@ -2,17 +2,18 @@ import { existsSync } from 'node:fs';
 import { utf8Encode } from '@flotilla/bytes/internal';
 import type { StateMachine } from '@flotilla/cluster';
 import { describe, expect, test, vi } from 'vitest';
-import { DiskEngine, MemoryEngine, PLANTED_BUGS } from '../../test/planted-engines.js';
+import { DiskEngine, MemoryEngine, PLANTED_BUGS, SplittingEngine } from '../../test/planted-engines.js';
 import { machineConformance, type MachineConformanceOptions } from './machine-suite.js';
 
 const commands = ['a', 'a', 'größe', 'b', 'a', 'c', 'c', 'b'].map(utf8Encode);
 const questions = ['a', 'b', 'c', 'größe', 'missing'].map(utf8Encode);
+const keyOf = (command: Uint8Array): Uint8Array => command;
 
 type Body = () => Promise<void>;
 
 function checksOf(create: () => StateMachine, more: object = {}): Map<string, Body> {
   const checks = new Map<string, Body>();
-  const options: MachineConformanceOptions = { create, commands, questions, ...more };
+  const options: MachineConformanceOptions = { create, commands, questions, keyOf, ...more };
   machineConformance({ describe: (_, body) => body(), test: (name, body) => void checks.set(name, body) }, options);
   return checks;
 }
@@ -26,8 +27,8 @@ class RefusingEngine extends MemoryEngine {
   }
 }
 
-describe.for([MemoryEngine, DiskEngine, RefusingEngine])('$name', (Engine) => {
-  machineConformance({ describe, test }, { create: () => new Engine(), commands, questions });
+describe.for([MemoryEngine, SplittingEngine, RefusingEngine])('$name', (Engine) => {
+  machineConformance({ describe, test }, { create: () => new Engine(), commands, questions, keyOf });
 });
 
 test.for(PLANTED_BUGS)('"%s" fails if %s', async ([check, , Engine]) => {
@@ -36,7 +37,7 @@ test.for(PLANTED_BUGS)('"%s" fails if %s', async ([check, , Engine]) => {
 });
 
 test('each check has a planted bug', () => {
-  expect(new Set(PLANTED_BUGS.map(([check]) => check))).toEqual(new Set(checksOf(() => new DiskEngine()).keys()));
+  expect(new Set(PLANTED_BUGS.map(([check]) => check))).toEqual(new Set(checksOf(() => new SplittingEngine()).keys()));
 });
 
 test('a machine without pinsQueries may read after its first await', async () => {
@@ -88,6 +89,9 @@ test.for<[string, object]>([
   ['create().query', { create: diskEngineWith({ query: undefined }) }],
   ['create().close', { create: diskEngineWith({ close: undefined }) }],
   ['create().fork', { create: diskEngineWith({ fork: () => undefined }) }],
+  ['create().dropVshard', { create: () => Object.assign(new MemoryEngine(), { dropVshard: () => false }) }],
+  ['keyOf', { create: () => new SplittingEngine(), keyOf: undefined }],
+  ['commands', { create: () => new SplittingEngine(), keyOf: () => 'one key' }],
   ['commands', { commands: undefined }],
   ['commands.length', { commands: commands.slice(0, 1) }],
   ['commands[1]', { commands: [commands[0], 'text'] }],

@@ -15,7 +15,8 @@ import { COMMAND_CHECKS } from './command-checks.js';
 import { DISK_CHECKS } from './disk-checks.js';
 import { PINNED_QUERY_CHECKS, QUERY_CHECKS } from './query-checks.js';
 import { SNAPSHOT_CHECKS } from './snapshot-checks.js';
-import { type Checks, Trial } from './trial.js';
+import { SPLIT_CHECKS } from './split-checks.js';
+import { type Checks, Trial, vshardsOf } from './trial.js';
 
 /** Options for `machineConformance`. */
 export interface MachineConformanceOptions {
@@ -25,6 +26,8 @@ export interface MachineConformanceOptions {
   readonly commands: readonly Uint8Array[];
   /** Their answers should together show the whole state, since the suite compares states only by these answers. */
   readonly questions: readonly Uint8Array[];
+  /** The key that `call` would get with a command. A machine with `dropVshard` needs it, and keys of two vShards. */
+  readonly keyOf?: (command: Uint8Array) => string | Uint8Array;
 }
 
 /**
@@ -35,10 +38,13 @@ export interface MachineConformanceOptions {
  */
 export function machineConformance(runner: ConformanceRunner, options: MachineConformanceOptions): void {
   for (const name of ['describe', 'test']) check(`runner.${name}`, record('runner', runner)[name], FUNCTION);
-  checkOptionNames(options, ['create', 'commands', 'questions']);
+  checkOptionNames(options, ['create', 'commands', 'questions', 'keyOf']);
   checkMessages('commands', options.commands, 2);
   checkMessages('questions', options.questions, 1);
   const machine = sampleOf(options.create);
+  if (machine.dropVshard !== undefined || options.keyOf !== undefined) check('keyOf', options.keyOf, FUNCTION);
+  if (machine.dropVshard !== undefined && new Set(vshardsOf(options)).size < 2)
+    throw invalidArgument('commands', 'must have keys of at least two vShards, to test dropVshard');
 
   const register = (subject: string, checks: Checks): void =>
     runner.describe(subject, () => {
@@ -48,6 +54,7 @@ export function machineConformance(runner: ConformanceRunner, options: MachineCo
   register('queries', { ...QUERY_CHECKS, ...(machine.pinsQueries === true && PINNED_QUERY_CHECKS) });
   register('snapshots', SNAPSHOT_CHECKS);
   if (isOnDisk(machine)) register('state on disk', DISK_CHECKS);
+  if (machine.dropVshard !== undefined) register('splits', SPLIT_CHECKS);
 }
 
 function checkMessages(argument: string, messages: readonly Uint8Array[], countMin: number): void {
@@ -65,6 +72,8 @@ function sampleOf(create: () => StateMachine): StateMachine {
   check('create().query', record('create()', machine)['query'], FUNCTION);
   if (machine === create()) throw invalidArgument('create', 'must return a new state machine each time');
   if (isOnDisk(machine) && machine.fork !== undefined)
-    throw invalidArgument('create().fork', 'must be left out: the groups of a machine on disk are not split');
+    throw invalidArgument('create().fork', 'must be left out: a machine on disk is split by dropVshard');
+  if (!isOnDisk(machine) && machine.dropVshard !== undefined)
+    throw invalidArgument('create().dropVshard', 'needs open, checkpoint and close. In memory, write fork instead');
   return machine;
 }

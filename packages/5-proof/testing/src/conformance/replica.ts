@@ -1,8 +1,11 @@
 import { concat } from '@flotilla/bytes/internal';
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { applyChecked, pinChecked, queryChecked, restoreChecked } from '@flotilla/cluster/internal';
+import { applyChecked, dropChecked, pinChecked, queryChecked, restoreChecked } from '@flotilla/cluster/internal';
 import { isError, shown } from '@flotilla/errors/internal';
 import { ContractViolation } from './violation.js';
+
+/** Far more calls than the data of a test can need. */
+const DROPS_MAX = 10_000;
 
 /** The answer to a question, or the error with which the machine has refused it. */
 export type Answer = Uint8Array | ContractViolation;
@@ -12,10 +15,13 @@ export class Replica {
   readonly machine: StateMachine;
   /** Empty for a machine in memory. */
   readonly folder: string;
+  readonly #vshards: readonly number[];
   #isOpen = false;
   #checkpoints = 0;
 
-  constructor(machine: StateMachine, folder: string) {
+  /** @param vshards That of the command at each position */
+  constructor(machine: StateMachine, folder: string, vshards: readonly number[]) {
+    this.#vshards = vshards;
     this.machine = machine;
     this.folder = folder;
   }
@@ -43,9 +49,21 @@ export class Replica {
   /** Applies one batch. `position` is the number of commands before it. */
   async apply(batch: readonly Uint8Array[], position: number): Promise<Uint8Array[]> {
     // Indexes have gaps, since a log also has entries that are not commands.
-    const commands = batch.map((data, at) => ({ index: 2 * (position + at) + 3, term: 1, data }));
+    const commands = batch.map((data, at) => {
+      return { index: 2 * (position + at) + 3, term: 1, data, vshard: this.#vshards[position + at] };
+    });
     const results = await calling('apply', () => applyChecked(this.machine, commands));
     return results.map((result) => new Uint8Array(result));
+  }
+
+  /** Calls `dropVshard` until nothing is left, after a checkpoint. */
+  async drop(vshards: Iterable<number>): Promise<void> {
+    await this.checkpoint();
+    for (const vshard of vshards) {
+      for (let calls = 1; await calling('dropVshard', () => dropChecked(this.machine, vshard)); calls++)
+        if (calls === DROPS_MAX)
+          throw new ContractViolation(`dropVshard has returned true ${DROPS_MAX} times in a row`);
+    }
   }
 
   ask(question: Uint8Array): Promise<Answer> {

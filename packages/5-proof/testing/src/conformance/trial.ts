@@ -1,6 +1,7 @@
 import { equals } from '@flotilla/bytes/internal';
 import type { StateMachine } from '@flotilla/cluster';
 import { isOnDisk } from '@flotilla/cluster/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import { type Answer, Replica } from './replica.js';
 import { TemporaryFolders } from './temporary-folders.js';
 import { ContractViolation, shownBytes } from './violation.js';
@@ -12,6 +13,12 @@ interface Workload {
   readonly create: () => StateMachine;
   readonly commands: readonly Uint8Array[];
   readonly questions: readonly Uint8Array[];
+  readonly keyOf?: (command: Uint8Array) => string | Uint8Array;
+}
+
+/** The vShard of each command; empty without `keyOf`. */
+export function vshardsOf({ commands, keyOf }: Workload): number[] {
+  return keyOf === undefined ? [] : commands.map((command) => vshardOfKey(keyOf(new Uint8Array(command))));
 }
 
 /**
@@ -22,6 +29,8 @@ export class Trial {
   readonly workload: Workload;
   readonly half: number;
   readonly all: number;
+  /** See `vshardsOf`. */
+  readonly vshards: readonly number[];
   readonly #replicas: Replica[] = [];
   readonly #results: Uint8Array[] = [];
   readonly #answers = new Map<number, Answer[]>();
@@ -42,6 +51,7 @@ export class Trial {
 
   private constructor(workload: Workload) {
     this.workload = workload;
+    this.vshards = vshardsOf(workload);
     this.all = workload.commands.length;
     this.half = Math.floor(this.all / 2);
   }
@@ -53,7 +63,7 @@ export class Trial {
   /** A new machine that is not open yet. By default, a machine on disk gets an empty folder. */
   unopened(folder?: string): Replica {
     const machine = this.workload.create();
-    const replica = new Replica(machine, folder ?? (isOnDisk(machine) ? this.folders.empty() : ''));
+    const replica = new Replica(machine, folder ?? (isOnDisk(machine) ? this.folders.empty() : ''), this.vshards);
     this.#replicas.push(replica);
     return replica;
   }
@@ -105,6 +115,13 @@ export class Trial {
   expectAnswers(answers: readonly Answer[], position: number, when: string): void {
     for (const [at, expected] of this.#answersAt(position).entries())
       expectSame(`${when}, the answer to questions[${at}]`, answers[at] as Answer, expected);
+  }
+
+  /** The same for two replicas. */
+  async expectSameState(replica: Replica, expected: Replica, when: string): Promise<void> {
+    const answers = await this.#askInTurn(replica);
+    for (const [at, answer] of (await this.#askInTurn(expected)).entries())
+      expectSame(`${when}, the answer to questions[${at}]`, answers[at] as Answer, answer);
   }
 
   /** Whether the reference answers any question differently at two positions. */

@@ -106,7 +106,7 @@ export class ManualMoves {
     const voter = voterOnDisk(view.state, loads, group, leaving);
     const { node: child } = await (voter === undefined
       ? metadata.propose(splitEntry(group, leaving), wait)
-      : this.#beginOnDisk(voter, { parent: group, vshards: leaving.vshards, isAwaited: true }, wait));
+      : this.#beginOnDisk(voter, { parent: group, vshards: leaving.vshards }, wait));
     await this.#until(wait, (now) => now.routing.groups.has(child) && !isSplitting(now, child));
     return child;
   }

@@ -112,7 +112,7 @@ export interface ClusterNodeConfig {
   readonly rebalanceImbalancePercent?: number;
   /** A node counts as hot only above this many requests per second (default 100). */
   readonly rebalanceRequestsPerSecond?: number;
-  /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
+  /** The rebalancer splits a group whose data, in memory or on disk, is larger than this (default 256 MiB); 0: never. */
   readonly splitBytes?: number;
   /**
    * The rebalancer splits a group with more requests than this, if that relieves its leader (default 2,000); 0: never.
@@ -217,7 +217,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     min: 0,
     default: 100,
   }),
-  splitBytes: integer('split a group that takes more memory than this; 0: never', { min: 0, default: 268_435_456 }),
+  splitBytes: integer('split a group whose data is larger than this; 0: never', { min: 0, default: 268_435_456 }),
   splitRequestsPerSecond: integer('split a group with more requests than this, if that relieves its leader; 0: never', {
     min: 0,
     default: 2_000,

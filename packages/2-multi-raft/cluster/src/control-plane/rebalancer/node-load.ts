@@ -91,6 +91,13 @@ export function totalsOn(loads: readonly NodeLoad[], node: number, group: number
   return loads.find((load) => load.node === node)?.groups.find((totals) => totals.group === group);
 }
 
+/** The size of a node's replica that counts for a split, in memory or on disk; 0 if it is unknown. */
+export function splitBytesOn(loads: readonly NodeLoad[], node: number, group: number): number {
+  const load = loads.find((each) => each.node === node);
+  const onDisk = load?.splitsOnDisk === true ? (load.fileBytes?.get(group) ?? 0) : 0;
+  return Math.max(onDisk, totalsOn(loads, node, group)?.bytes ?? 0);
+}
+
 const LABEL_BYTES_MAX = 256;
 /** The message of a `CopyError` is cut to this many UTF-16 units, each of which takes up to three bytes. */
 export const COPY_ERROR_LENGTH_MAX = 300;

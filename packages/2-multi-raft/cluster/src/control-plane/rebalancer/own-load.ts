@@ -134,13 +134,14 @@ export class OwnLoad {
     { group, readsTotal }: { readonly group: number; readonly readsTotal: number },
     diskBytes: number,
   ): GroupTotals {
-    const { groups } = this.#options;
+    const { groups, view } = this.#options;
     const machine = groups.stateMachine(group);
     const writes = groups.status(group).appliedIndex;
     const { bytes = 0 } = machine;
     // Both halves of a split write their snapshots beside the old one.
-    const isShortOfMemory =
-      machine.isShortOfMemory === true || diskBytes > FILL.required * (this.#disk?.freeBytes ?? Infinity);
+    const lacksSpace = diskBytes > FILL.required * (this.#disk?.freeBytes ?? Infinity);
+    // A copy on disk checks its own space, and reports what it lacks.
+    const isShortOfMemory = machine.isShortOfMemory === true || (lacksSpace && !copiesBeforeSplit(machine, view.state));
     return {
       group,
       writes,

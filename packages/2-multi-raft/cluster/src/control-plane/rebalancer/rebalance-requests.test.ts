@@ -21,7 +21,7 @@ const load: fc.Arbitrary<NodeLoad> = fc.record({
   hears: fc.uniqueArray(fc.integer({ min: 1, max: 99 })).map((ids) => ids.toSorted((a, b) => a - b)),
   cpu: fc.integer({ min: 0, max: 1_000 }).map((share) => share / 1_000),
   requests: fc.array(fc.nat()),
-  unused: fc.boolean(),
+  splitsOnDisk: fc.boolean(),
   groups: fc.array(
     fc.record({
       group: count,

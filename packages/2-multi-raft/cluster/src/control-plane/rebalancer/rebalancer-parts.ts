@@ -3,7 +3,7 @@ import { hasQuorum, targetsAfter } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { splitEntry } from '../metadata/split-changes.js';
+import type { AutomaticSplits } from './automatic-splits.js';
 import { FULL_NODE_LOAD, type NodeLoad } from './node-load.js';
 import type { OwnLoad } from './own-load.js';
 import type { PlannedSplit } from './split-plan.js';
@@ -42,7 +42,7 @@ export interface RebalancerParts {
 export type ReplaceRebalancerParts = (parts: RebalancerParts) => RebalancerParts;
 
 /** The parts that a node uses unless the program replaces them. */
-export function defaultParts(context: ControlContext, own: OwnLoad): RebalancerParts {
+export function defaultParts(context: ControlContext, own: OwnLoad, splits: AutomaticSplits): RebalancerParts {
   const { metadata } = context;
   return {
     loads: { read: () => collectLoads(context, own) },
@@ -52,9 +52,7 @@ export function defaultParts(context: ControlContext, own: OwnLoad): RebalancerP
       dispatch: async (moves, state) => {
         await metadata.propose(placementEntry(moves, state));
       },
-      split: async (split) => {
-        await metadata.propose(splitEntry(split.group, split));
-      },
+      split: (split) => splits.begin(split),
     },
   };
 }

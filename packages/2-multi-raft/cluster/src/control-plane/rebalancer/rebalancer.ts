@@ -2,11 +2,13 @@ import { sum } from '@flotilla/bytes/internal';
 import { isShortOfMemory, METADATA_GROUP, newcomers, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { AutomaticSplits } from './automatic-splits.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
 import { NODE_LOAD, FULL_NODE_LOAD, type NodeLoad } from './node-load.js';
 import { OwnLoad, type OwnLoadOptions } from './own-load.js';
@@ -24,6 +26,7 @@ const FILL_STEP = 0.02;
 /** Options for a `Rebalancer`. */
 export interface RebalancerOptions extends OwnLoadOptions, Pick<RebalancerLoopOptions, 'strays' | 'moveErrorOf'> {
   readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
+  readonly firstSnapshots: FirstSnapshots;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
@@ -47,7 +50,8 @@ export class Rebalancer {
   constructor(options: RebalancerOptions) {
     const { config, peers } = options;
     const own = new OwnLoad(options);
-    const parts = defaultParts(options, own);
+    const splits = new AutomaticSplits(options);
+    const parts = defaultParts(options, own, splits);
     this.#options = options;
     this.#own = own;
     // A slow disk would otherwise have no figures for the first sweep, and so would seem to have room.
@@ -58,6 +62,7 @@ export class Rebalancer {
     const sweeping: RebalancerLoopOptions = {
       ...options,
       ...withReplacedParts(parts, options.rebalancerParts),
+      isPreparingSplit: () => splits.isPreparing,
       sizes: this.sizes,
       keyspaces: this.keyspaces,
       settings: config,

@@ -11,13 +11,14 @@ import {
 } from '@flotilla/routing/internal';
 import { mostPreferred } from '../leaders/leader-preference.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { hasRoomForGroup, isAtRest, targetOf } from '../metadata/split-changes.js';
+import { DISK_SPLIT_LEVEL, hasRoomForGroup, isAtRest, targetOf } from '../metadata/split-changes.js';
 import { dataGroups } from '../placement/placement-plan.js';
+import { voterOnDisk } from '../split/split-requests.js';
 import { evenCut, presentShares, weightOf } from './keyspace-cut.js';
 import type { KeyspaceSurvey } from './keyspace-survey.js';
 import type { GroupRates } from './load-rates.js';
 import { factsOf, inputOfLoads, withShare } from './node-facts.js';
-import { type GroupTotals, type NodeLoad, totalsOn } from './node-load.js';
+import { type GroupTotals, type NodeLoad, splitBytesOn, totalsOn } from './node-load.js';
 
 /** When groups are split automatically; 0 turns a rule off. */
 export interface SplitThresholds {
@@ -35,6 +36,8 @@ export interface PlannedSplit {
   /** The named keyspaces that leave, in a split without vShards. */
   readonly keyspaces?: KeyspaceRange;
   readonly reason: 'size' | 'load';
+  /** For a group on disk: the voter that has the copies made before the split begins. */
+  readonly preparedBy?: number;
 }
 
 /** The input of `planSplit`. */
@@ -65,14 +68,17 @@ export async function planSplit(findings: SplitFindings): Promise<PlannedSplit |
   const groups = dataGroups(state);
   // Programs may rely on a single data group: it has one revision for all keys.
   if (groups.length < 2 || state.splits.length > 0 || !hasRoomForGroup(state)) return undefined;
-  if (loads.some(({ splitsOnDisk }) => splitsOnDisk === true)) return undefined;
+  const isOnDisk = loads.some(({ splitsOnDisk }) => splitsOnDisk === true);
+  if (isOnDisk && state.level < DISK_SPLIT_LEVEL) return undefined;
   for (const group of groups) {
-    const replicas = targetOf(state, group).voters.map((node) => runningReplica(loads, node, group));
+    const { voters } = targetOf(state, group);
+    const replicas = voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
     if (cooling.has(group) || leaderless?.has(group) === true || !isAtRest(state, group) || !canSplit) continue;
-    const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
+    const bytes = Math.min(...voters.map((node) => splitBytesOn(loads, node, group)));
     const split = await splitOf(findings, group, bytes);
-    if (split !== undefined) return split;
+    const preparedBy = split && voterOnDisk(state, loads, group, split);
+    if (split !== undefined) return preparedBy === undefined ? split : { ...split, preparedBy };
   }
   return undefined;
 }
@@ -141,6 +147,9 @@ async function splitBySize(
   const { splitBytes, sizesOf } = findings;
   if (splitBytes === 0 || bytes <= splitBytes) return undefined;
   const sizes = await sizesOf(group, bytes);
+  // A folder may be much larger than its data.
+  if (findings.loads.some(({ splitsOnDisk }) => splitsOnDisk === true) && weightOfAll(owned, sizes ?? []) <= splitBytes)
+    return undefined;
   const vshards = leaving(owned, sizes ?? [], splitBytes);
   const helps =
     sizes === undefined

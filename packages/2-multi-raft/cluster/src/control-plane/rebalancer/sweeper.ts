@@ -34,6 +34,8 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds>, Pick<No
   readonly gate: ElectionGate;
   readonly dispatcher: MoveDispatcher;
   readonly sizes: Pick<VshardSizes, 'of'>;
+  /** Whether the copies for an earlier split on disk are still being made. */
+  readonly isPreparingSplit?: () => boolean;
   /** Without it, no group is split between keyspaces. */
   readonly keyspaces?: KeyspaceSurvey;
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'> & Partial<Pick<StrayRemoval, 'lackingSpace'>>;
@@ -309,6 +311,7 @@ export class Sweeper {
   async #split(findings: SweepFindings, idle: SweepReport, dryRun: boolean): Promise<SweepReport> {
     const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0, leaderPreference = [] } = this.#options;
     const { loads } = findings;
+    if (this.#options.isPreparingSplit?.() === true) return idle;
     const split = await planSplit({
       ...findings,
       keyspaces: this.#options.keyspaces,

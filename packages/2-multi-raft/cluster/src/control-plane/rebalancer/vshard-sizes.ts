@@ -2,7 +2,9 @@ import { list, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
-import { type NodeLoad, totalsOn } from './node-load.js';
+import type { SplitContext } from '../split/disk-forks.js';
+import { SnapshotSizes } from './snapshot-sizes.js';
+import { type NodeLoad, splitBytesOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. */
 export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
@@ -15,8 +17,10 @@ export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
 /** Finds out how the bytes of a group are divided among its vShards. That visits every key, so it is asked rarely. */
 export class VshardSizes {
   readonly #context: ControlContext;
+  readonly #snapshots: SnapshotSizes;
 
-  constructor(context: ControlContext) {
+  constructor(context: ControlContext & Pick<SplitContext, 'firstSnapshots'>) {
+    this.#snapshots = new SnapshotSizes(context);
     this.#context = context;
     context.peers.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
   }
@@ -24,7 +28,7 @@ export class VshardSizes {
   /** Asks the node with the largest replica. Undefined: no node can tell. */
   async of(group: number, loads: readonly NodeLoad[]): Promise<readonly number[] | undefined> {
     const { peers } = this.#context;
-    const bytesOn = (node: number): number => totalsOn(loads, node, group)?.bytes ?? 0;
+    const bytesOn = (node: number): number => splitBytesOn(loads, node, group);
     const [node] = loads
       .map((load) => load.node)
       .filter((each) => bytesOn(each) > 0 && peers.isReachable(each))
@@ -44,6 +48,18 @@ export class VshardSizes {
       await new Promise<void>((resolve) => runtime.nextTurn(resolve));
       signal?.throwIfAborted();
     }
-    return sizes ?? [];
+    return sizes ?? this.#evenSizes(group);
+  }
+
+  /** An engine on disk that cannot tell is taken to have the same in each of its vShards. */
+  #evenSizes(id: number): readonly number[] {
+    const { groups, view } = this.#context;
+    const group = groups.set.get(id);
+    const isEngine = group !== undefined && group.machine.runningAhead === undefined;
+    const bytes = isEngine ? this.#snapshots.take(group) : undefined;
+    if (bytes === undefined) return [];
+    const { vshards } = view.state.routing;
+    const each = Math.ceil(bytes / vshards.filter((owner) => owner === id).length);
+    return vshards.map((owner) => (owner === id ? each : 0));
   }
 }

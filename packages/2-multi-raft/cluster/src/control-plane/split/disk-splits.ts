@@ -1,4 +1,4 @@
-import { type FlotillaError, invalidArgument, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError, notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import { childrenOf, vshardsOfGroup } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
@@ -30,6 +30,8 @@ const STRAGGLERS_MS = 10_000;
 const UPKEEP_MS = 1_000;
 /** How long the status says why a split did not begin (ms). */
 const REPORTED_MS = 900_000;
+/** Each expects the same id for its child, so a node makes one at a time. */
+const COPIES = 'copies for splits that have not begun';
 
 /**
  * The steps that a split needs if the data is on disk.
@@ -81,7 +83,11 @@ export class DiskSplits implements DiskSteps {
       .catch((thrown: unknown) => {
         const error = toFlotillaError(thrown);
         if (stopping.aborted || error.code === 'Aborted') return;
-        this.#refusals.set(parent, { error, atMs: runtime.now() });
+        // A move, or another split, is no problem.
+        const passes = isFlotillaError(error, 'Overloaded')
+          ? error.details.resource === COPIES
+          : error.code === 'NotReady';
+        if (!passes) this.#refusals.set(parent, { error, atMs: runtime.now() });
         onEvent({ name: 'split.deferred', group: parent, error: error.message });
       })
       // A question that is on its way still gets the outcome.
@@ -113,7 +119,9 @@ export class DiskSplits implements DiskSteps {
     const known = this.#copies.get(split.child);
     if (known !== undefined && isSameSplit(known.split, split)) return known;
     if (known !== undefined && this.#isWanted(known) && !this.#isBegun(split))
-      throw invalidArgument('group', `group ${known.split.parent} is being prepared for a split. Wait until that ends`);
+      throw overloaded(COPIES, 1, {
+        message: `group ${known.split.parent} is being copied for a split. Wait for its end`,
+      });
     if (known !== undefined) this.#end(known);
     const parent = groups.set.get(split.parent);
     const forks = diskForksOf(parent?.machine);

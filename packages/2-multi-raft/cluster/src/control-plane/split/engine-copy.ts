@@ -1,6 +1,6 @@
-import { notReady, overloaded, shown } from '@flotilla/errors/internal';
+import { notReady, overloaded } from '@flotilla/errors/internal';
 import { type Split, VSHARD_COUNT } from '@flotilla/routing';
-import { applyChecked } from '../../host/group/machine-checks.js';
+import { applyChecked, dropChecked } from '../../host/group/machine-checks.js';
 import { innerOf, turnsOf } from '../../host/group/machine-turns.js';
 import { restoreMachine } from '../../host/snapshot/restore-machine.js';
 import type { Command, StateMachine } from '../../host/state-machine.js';
@@ -144,10 +144,4 @@ export async function dropVshards(
     }
   }
   await checkpoint();
-}
-
-async function dropChecked(engine: StateMachine, vshard: number): Promise<boolean> {
-  const isLeft: unknown = await engine.dropVshard?.(vshard);
-  if (typeof isLeft === 'boolean') return isLeft;
-  throw new TypeError(`dropVshard must return whether more is left, and returned ${shown(isLeft)}`);
 }

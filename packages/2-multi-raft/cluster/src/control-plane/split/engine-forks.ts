@@ -50,6 +50,8 @@ export class EngineForks implements DiskForks {
   async deleteLeftovers(deletion: Deletion): Promise<void> {
     const { inner, splits } = this.#sessions;
     const left = splits.splits.flatMap(({ vshards }) => vshards);
+    // The engine may delete at once, so no replay and no earlier snapshot may need that data any more.
+    await deletion.checkpoint();
     await dropVshards(inner, left, deletion);
     this.#deleted = splits;
   }

@@ -7,7 +7,7 @@ import { COPY_FOR_SPLIT, type CopyState, type SplitAnswers, type WantedSplit } f
 
 /** The pause between two rounds of questions to the voters (ms). */
 export const POLL_MS = 50;
-/** A split that somebody has waited for is given up this long after the last question (ms). */
+/** A preparation is given up this long after the last question (ms). */
 const UNASKED_MS = 5_000;
 /** A preparation is given up if a voter's copy keeps failing, or no majority answers, for this long (ms). */
 const FAILING_MS = 30_000;
@@ -67,11 +67,11 @@ export class SplitPreparation {
 
   async #run(): Promise<number> {
     const { metadata, view, runtime, stopping } = this.#context;
-    const { parent, vshards, isAwaited } = this.wanted;
+    const { parent, vshards } = this.wanted;
     let split: PendingSplit | undefined;
     try {
       for (let workedAtMs = runtime.now(); ; await delay(runtime, POLL_MS, stopping)) {
-        if (isAwaited && runtime.now() > this.askedAtMs + UNASKED_MS)
+        if (runtime.now() > this.askedAtMs + UNASKED_MS)
           throw aborted('nobody waits for the split any more', { outcome: 'definite' });
         checkSplitsOnDisk(view.state);
         checkSplit(view.state, parent, { vshards });

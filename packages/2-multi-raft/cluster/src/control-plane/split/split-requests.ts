@@ -7,12 +7,10 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import type { Leaving } from '../metadata/split-changes.js';
 import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
 
-/** A split that has not begun. */
+/** A split that has not begun. It is given up once nobody asks any more. */
 export interface WantedSplit {
   readonly parent: number;
   readonly vshards: readonly number[];
-  /** Whether it is given up once nobody asks any more. */
-  readonly isAwaited: boolean;
 }
 
 /** Tells a voter to begin a copy or to keep it, or else to give it up. */
@@ -38,7 +36,7 @@ const VSHARDS = /* @__PURE__ */ list(varint);
 const PREPARE_SPLIT: RequestKind<WantedSplit, number | undefined> = {
   id: RequestId.PrepareSplit,
   name: 'prepare a split',
-  question: struct({ parent: varint, vshards: VSHARDS, isAwaited: flag }),
+  question: struct({ parent: varint, vshards: VSHARDS }),
   answer: optional(varint),
 };
 

@@ -166,3 +166,10 @@ function checkPinned(pinned: PinnedSnapshot): PinnedSnapshot {
     `snapshot must return an object with the methods read and release, and returned ${shown(pinned)}`,
   );
 }
+
+/** Resolves to whether more of the vShard is left. @throws what `dropVshard` throws, or a TypeError */
+export async function dropChecked(machine: StateMachine, vshard: number): Promise<boolean> {
+  const isLeft: unknown = await machine.dropVshard?.(vshard);
+  if (typeof isLeft === 'boolean') return isLeft;
+  throw new TypeError(`dropVshard must return whether more is left, and returned ${shown(isLeft)}`);
+}

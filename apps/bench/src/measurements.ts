@@ -6,6 +6,7 @@ import { GROUPS } from './groups/groups-command.js';
 import { DATA } from './puts/data-command.js';
 import { PUTS, TOGETHER } from './puts/puts-command.js';
 import { APPLICATION } from './tenants/application-command.js';
+import { SPLITS } from './tenants/splits-command.js';
 
 /** The benchmarks behind docs/reference/performance.md. */
 export const MEASUREMENTS: readonly Measurement[] = [
@@ -17,4 +18,5 @@ export const MEASUREMENTS: readonly Measurement[] = [
   GROUPS,
   FAILOVER,
   APPLICATION,
+  SPLITS,
 ];

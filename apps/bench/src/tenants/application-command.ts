@@ -1,12 +1,10 @@
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { freePorts, repository, type RuntimeName, serverPermissions, temporaryFolder } from '@flotilla/fleet';
+import { temporaryFolder } from '@flotilla/fleet';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import { fieldOf, ratioOf, spreadOf } from '../figures/spread.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
 import { DurableObjects } from '../peers/durable-objects.js';
-import { Remote } from '../processes/remote.js';
-import type { TeamProcess } from './team-member.js';
+import { createTenants, type Members, membersOn } from './team-members.js';
 
 export const APPLICATION: Measurement = {
   name: 'application',
@@ -16,13 +14,8 @@ Each number of tenants has the size at the same place of --kib. It needs 4 GiB o
   measure,
 };
 
-const PROGRAM = fileURLToPath(new URL('./tenants/team-member.js', import.meta.url));
 /** These rounds do not count. V8 compiles the code of a member during its first 20,000 calls or so. */
 const WARM_ROUNDS = 6;
-
-interface Members extends AsyncDisposable {
-  readonly all: readonly Remote<TeamProcess>[];
-}
 
 async function measure(flags: Flags): Promise<Table> {
   const sizes = flags.numbers('kib');
@@ -38,17 +31,7 @@ async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]>
   await using onNode = await membersOn('node', folder.path);
   await using onDeno = await membersOn('deno', folder.path);
   await using objects = await DurableObjects.start(join(folder.path, 'workerd'), { kib });
-  const tenants = Array.from({ length: count }, (_, number) => number);
-  for (const { all } of [onNode, onDeno])
-    await Promise.all(
-      all.map((member, at) =>
-        member.call(
-          'create',
-          tenants.filter((each) => each % all.length === at),
-          kib,
-        ),
-      ),
-    );
+  for (const members of [onNode, onDeno]) await createTenants(members, count, kib);
   await objects.create(count);
   const rows = [];
   for (const kind of ['command', 'query'] as const) {
@@ -69,22 +52,4 @@ async function rowsFor(count: number, kib: number, flags: Flags): Promise<Row[]>
     rows.push({ ...calls, ...ofNode, 'Deno per s': spreadOf(deno), 'Deno / Node': ratioOf(deno, node) });
   }
   return rows;
-}
-
-async function membersOn(runtime: RuntimeName, folder: string): Promise<Members> {
-  const seeds = (await freePorts(3)).map((port) => `ws://127.0.0.1:${port}`);
-  const flags =
-    runtime === 'deno' ? serverPermissions({ net: ['127.0.0.1'], read: [folder, repository], write: [folder] }) : [];
-  const all = seeds.map(() => Remote.start<TeamProcess>([PROGRAM], runtime, flags));
-  await Promise.all(
-    all.map((member, at) =>
-      member.call('start', { listen: seeds[at] as string, seeds, folder: join(folder, `${runtime}-${at}`) }),
-    ),
-  );
-  return {
-    all,
-    [Symbol.asyncDispose]: async () => {
-      await Promise.all(all.map((member) => member.kill()));
-    },
-  };
 }

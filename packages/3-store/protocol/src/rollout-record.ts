@@ -1,5 +1,4 @@
 // What operators have decided about the releases of a cluster's program. It is JSON in the directory keyspace.
-import { lineageOf, type RoutingTable } from '@flotilla/routing/internal';
 
 /** Begin the keys of a machine's record of deploys, and of its record of calls. The name of the machine follows. */
 export const RECORD_PREFIXES = {
@@ -36,16 +35,6 @@ export function standingIn(
 ): ReleaseStanding {
   if (withdrawn.includes(id) || withdrawn.includes(name)) return 'withdrawn';
   return canary === undefined || canary.stable.includes(id) ? 'stable' : 'held';
-}
-
-/** The tenants and instances that leave a group of the canary may be migrated, so its children belong to it too. */
-export function isInCanary({ canary }: RolloutRecord, routing: RoutingTable, group: number): boolean {
-  return lineageOf(routing, group).some((each) => canary?.groups.includes(each));
-}
-
-/** Those that own vShards, ascending. */
-export function canaryGroupsOf(record: RolloutRecord, routing: RoutingTable): number[] {
-  return [...new Set(routing.vshards)].filter((group) => isInCanary(record, routing, group)).sort((a, b) => a - b);
 }
 
 /** The id of a release as the status shows it. */

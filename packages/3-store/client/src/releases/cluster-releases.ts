@@ -1,6 +1,5 @@
 import { check, invalidArgument, POSITIVE, record, TEXT } from '@flotilla/errors/internal';
 import {
-  canaryGroupsOf,
   DIRECTORY_KEYSPACE,
   NO_ROLLOUT,
   RECORD_PREFIXES,
@@ -50,7 +49,7 @@ interface Deploys {
 
 interface ReleaseParts {
   readonly client: ScopedClient;
-  readonly view: Pick<ClusterView, 'dataGroups' | 'routing'>;
+  readonly view: Pick<ClusterView, 'dataGroups'>;
   readonly runtime: Runtime;
 }
 
@@ -61,9 +60,7 @@ export function releasesOf(parts: ReleaseParts): Releases {
     async hold(share, options) {
       const { groups } = record('share', share) as typeof share;
       check('groups', groups, POSITIVE);
-      const held: Change = (before, all) =>
-        withHold(before, groups, { all: parts.view.dataGroups(), held: canaryIn(parts, before) }, all);
-      return await change(parts, held, options);
+      return await change(parts, (before, all) => withHold(before, groups, parts.view.dataGroups(), all), options);
     },
     promote: (options) => change(parts, withoutHold, options),
     async withdraw(release, options) {
@@ -104,12 +101,8 @@ async function change(parts: ReleaseParts, changed: Change, options: CallOptions
       if (!succeeded) continue;
     }
     await untilHeard(parts, next.version, options);
-    return { groups: canaryIn(parts, next), withdrawn: next.withdrawn };
+    return { groups: next.canary?.groups ?? [], withdrawn: next.withdrawn };
   }
-}
-
-function canaryIn({ view: { routing } }: ReleaseParts, rollout: RolloutRecord): number[] {
-  return routing ? canaryGroupsOf(rollout, routing) : [];
 }
 
 /** The timeout of the caller is left out, since a frozen member would use it up. */

@@ -2,7 +2,7 @@ import type { CallOptions } from '../data/requests.js';
 
 /** What holds for the releases of a cluster's program after a change. */
 export interface RolloutState {
-  /** The groups of the canary. Empty unless the next release is held. */
+  /** The groups of the canary, without those split from them since. Empty unless the next release is held. */
   readonly groups: readonly number[];
   /** The ids and names of the withdrawn releases. */
   readonly withdrawn: readonly string[];

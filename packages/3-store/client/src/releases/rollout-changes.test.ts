@@ -2,7 +2,7 @@ import { NO_ROLLOUT, standingIn } from '@flotilla/protocol/internal';
 import { expect, test } from 'vitest';
 import { type MemberRelease, withHold, withoutHold, withReinstated, withWithdrawn } from './rollout-changes.js';
 
-const GROUPS = { all: [1, 2, 3, 4], held: [] };
+const GROUPS = [1, 2, 3, 4];
 const REFUSED = expect.objectContaining({ code: 'InvalidArgument' });
 
 /** Each letter is the release of a member. A capital one is down. A later letter was deployed later. */
@@ -33,16 +33,15 @@ test('a hold is refused during a deploy, unless the new release is withdrawn, an
 });
 
 test('a second hold widens the canary, and keeps the stable release until the hold ends', () => {
-  const wider = withHold(withHold(NO_ROLLOUT, 1, GROUPS, members('aaa')), 2, { ...GROUPS, held: [4] }, members('aab'));
+  const wider = withHold(withHold(NO_ROLLOUT, 1, GROUPS, members('aaa')), 2, GROUPS, members('aab'));
   expect(wider.canary).toEqual({ groups: [3, 4], stable: ['a'] });
   expect([wider, withoutHold(wider)].map((record) => standingIn(record, { id: 'b' }))).toEqual(['held', 'stable']);
 });
 
 test('after splits, only a lower number takes a group out of the canary', () => {
   const first = withHold(NO_ROLLOUT, 2, GROUPS, members('aaa'));
-  const split = { all: [1, 2, 3, 4, 5, 6, 7], held: [3, 4, 5] };
-  const named = [1, 2, 3, 4].map((count) => withHold(first, count, split, members('aab')).canary?.groups);
-  expect(named).toEqual([[5], [3, 4], [3, 4], [7, 3, 4, 5]]);
+  const named = [1, 2, 3].map((count) => withHold(first, count, [...GROUPS, 5, 6], members('aab')).canary?.groups);
+  expect(named).toEqual([[4], [3, 4], [6, 3, 4]]);
 });
 
 test.for<[string, string, boolean]>([

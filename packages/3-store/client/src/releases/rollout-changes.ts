@@ -18,27 +18,19 @@ export interface MemberRelease {
   readonly firstDeploy: number | undefined;
 }
 
-/** The groups that own vShards, each list in ascending order. */
-interface HeldGroups {
-  readonly all: readonly number[];
-  /** Those of the present canary. */
-  readonly held: readonly number[];
-}
-
-/** @throws {FlotillaError} InvalidArgument */
+/** @param dataGroups In ascending order @throws {FlotillaError} InvalidArgument */
 export function withHold(
   record: RolloutRecord,
   count: number,
-  { all, held }: HeldGroups,
+  dataGroups: readonly number[],
   releases: readonly MemberRelease[],
 ): RolloutRecord {
-  if (count >= all.length)
-    throw invalidArgument('groups', `the canary must have fewer than all ${all.length} groups of the cluster`);
-  // Splits may have widened the canary. Only a lower number than the last takes a group out of it.
-  if (count <= held.length && count >= (record.canary?.groups.length ?? 0)) return record;
+  if (count >= dataGroups.length)
+    throw invalidArgument('groups', `the canary must have fewer than all ${dataGroups.length} groups`);
   // The first group comes last, since it has the records of deploys. A child has a higher id than its parent, so no
-  // group is chosen without the children that it has now.
-  const groups = [...all.filter((group) => !held.includes(group)), ...held].slice(-count);
+  // group is chosen without the children that it has by now. But a new child must not displace a group that is held.
+  const held = record.canary?.groups ?? [];
+  const groups = [...dataGroups.filter((group) => !held.includes(group)), ...held].slice(-count);
   return { ...record, canary: { groups, stable: record.canary?.stable ?? stableAmong(record, releases) } };
 }
 

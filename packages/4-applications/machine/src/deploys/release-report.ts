@@ -2,7 +2,7 @@
 import { peersOf, type ReadinessCheck } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { DeploysReport } from '@flotilla/kv/internal/endpoint';
-import { canaryGroupsOf, DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
+import { DEFAULT_MACHINE, shownReleaseId } from '@flotilla/protocol/internal';
 import { leads } from '../leader/leadership.js';
 import type { DeployMember } from './deploy-member.js';
 import type { Deploys } from './deploys.js';
@@ -35,7 +35,10 @@ function rolloutOf({ rollout, node }: DeployMember, groups: readonly number[]): 
   const blockedGroups = groups.filter(
     (group) => leads(node, group) && !node.groupStatus(group).members.some((id) => canRun(group, id)),
   );
-  return { version, withdrawn, canaryGroups: canaryGroupsOf(rollout.record, node.routing()), blockedGroups };
+  const canaryGroups = [...new Set(node.routing().vshards)]
+    .filter((group) => rollout.isCanary(group))
+    .sort((a, b) => a - b);
+  return { version, withdrawn, canaryGroups, blockedGroups };
 }
 
 function releaseOf(deploys: Deploys, { rollout }: DeployMember): NonNullable<DeploysReport['release']> {

@@ -3,13 +3,13 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
 import {
-  isInCanary,
   NO_ROLLOUT,
   type ReleaseStanding,
   type RolloutRecord,
   shownReleaseId,
   standingIn,
 } from '@flotilla/protocol/internal';
+import { lineageOf } from '@flotilla/routing/internal';
 import type { Release } from './release.js';
 
 type ReleasesOf = (member: number) => readonly Pick<Release, 'id' | 'name'>[];
@@ -44,8 +44,10 @@ export class Rollout {
     return (['withdrawn', 'held'] as const).find((each) => all.includes(each)) ?? 'stable';
   }
 
+  /** The tenants and instances that leave a group of the canary may be migrated, so its children belong to it too. */
   isCanary(group: number): boolean {
-    return this.record.canary !== undefined && isInCanary(this.record, this.#node.routing(), group);
+    const { canary } = this.record;
+    return canary !== undefined && lineageOf(this.#node.routing(), group).some((each) => canary.groups.includes(each));
   }
 
   /** Whether a member may run its code in a group. */

@@ -34,7 +34,7 @@ function twoNodes({ vshardBytes = 1 }) {
   const moves = new ManualMoves({
     view,
     metadata,
-    peers: undefined as never,
+    preparation: { run: async () => undefined },
     loads: { read: async () => loads },
     sizes: { of: async () => [vshardBytes, 0, 1_000 - vshardBytes] },
     leaders: { nodeId: 1, leaderOf: () => 1, learnLeader: () => undefined, forwarders: () => [] },

@@ -8,7 +8,7 @@ import { type MetadataView, sameVersions } from '../metadata/metadata-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { checkSplit, isAtRest, isSplitting, type Leaving, splitEntry, targetOf } from '../metadata/split-changes.js';
+import { checkSplit, isAtRest, type Leaving, splitEntry, targetOf } from '../metadata/split-changes.js';
 import { type LeaderFinder, throughLeader } from '../control/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -17,10 +17,9 @@ import { waitUntil } from '../../host/async/waits.js';
 import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
 import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
 import { type LoadProvider, placementEntry } from '../rebalancer/rebalancer-parts.js';
-import { runningReplica } from '../rebalancer/split-plan.js';
+import { needsCopies, runningReplica } from '../rebalancer/split-plan.js';
 import { isReplicated, replicationFactorEntry } from '../rebalancer/replication-factor.js';
-import type { Peers } from '../control/peers.js';
-import { askToPrepare, voterOnDisk, type WantedSplit } from '../split/split-requests.js';
+import type { SplitPreparation } from '../split/split-preparation.js';
 import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
 
 /** Options for `split`. */
@@ -53,7 +52,7 @@ export interface ReplicationFactorOptions extends WaitOptions {
 export interface ManualMovesOptions {
   readonly view: MetadataView;
   readonly metadata: MetadataAuthority;
-  readonly peers: Peers;
+  readonly preparation: Pick<SplitPreparation, 'run'>;
   readonly loads: LoadProvider;
   readonly sizes: Pick<VshardSizes, 'of'>;
   readonly leaders: LeaderFinder;
@@ -103,20 +102,11 @@ export class ManualMoves {
     checkSplit(view.state, group, leaving);
     const loads = await this.#options.loads.read();
     this.#checkVoters(group, loads);
-    const voter = voterOnDisk(view.state, loads, group, leaving);
-    const { node: child } = await (voter === undefined
-      ? metadata.propose(splitEntry(group, leaving), wait)
-      : this.#beginOnDisk(voter, { parent: group, vshards: leaving.vshards }, wait));
-    await this.#until(wait, (now) => now.routing.groups.has(child) && !isSplitting(now, child));
+    if (needsCopies(loads, group, leaving))
+      await this.#options.preparation.run(group, leaving.vshards, () => wait.signal?.aborted !== true);
+    const { node: child, index } = await metadata.propose(splitEntry(group, leaving), wait);
+    await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
     return child;
-  }
-
-  /** The voter waits a moment before it answers, and gives up once nobody asks any more. */
-  async #beginOnDisk(voter: number, wanted: WantedSplit, wait: WaitOptions): Promise<{ readonly node: number }> {
-    for (;;) {
-      const node = await askToPrepare(this.#options.peers, voter, wanted, wait.signal);
-      if (node !== undefined) return { node };
-    }
   }
 
   /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */

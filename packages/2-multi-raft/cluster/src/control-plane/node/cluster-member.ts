@@ -156,7 +156,16 @@ export class ClusterMember {
     this.admin = {
       changeAccess,
       members: new MemberCommands({ view, leaders, decisions, changeAccess }),
-      moves: new ManualMoves({ view, metadata, peers, leaders, commands, loads, sizes, stopping }),
+      moves: new ManualMoves({
+        view,
+        metadata,
+        preparation: this.control.splits.preparation,
+        leaders,
+        commands,
+        loads,
+        sizes,
+        stopping,
+      }),
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
     };
     this.vshards = new VshardRequests({ ...context, leaders });

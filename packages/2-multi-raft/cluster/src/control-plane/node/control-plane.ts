@@ -45,7 +45,10 @@ import { SplitDriver } from '../split/split-driver.js';
 /** Options for a `ControlPlane`. */
 export interface ControlPlaneOptions
   extends
-    Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors' | 'presence'>,
+    Omit<
+      RebalancerOptions,
+      'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors' | 'presence' | 'preparation'
+    >,
     Pick<FirstReplicasOptions, 'surveySeeds'>,
     Pick<ThirdVoterWaitOptions, 'isRestart'>,
     Registration {
@@ -130,15 +133,16 @@ export class ControlPlane implements GroupObserver {
       // If this fails, the next sweep decides again.
       metadata.propose({ kind: 'cordon', ...change, topologyVersion: state.topology.version }).catch(() => undefined);
     };
+    this.splits = new SplitDriver(context);
     const rebalancer = new Rebalancer({
       ...context,
+      preparation: this.splits.preparation,
       balancer: { weigh, pin: balancer.pin.bind(balancer) },
       strays: () => strays,
       moveErrorOf: (group) => placement.errorOf(group),
       measured,
     });
     const firstReplicas = new FirstReplicas(context);
-    this.splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
     const thirdPlaces = new ThirdPlaces({
       ...options,

@@ -1,30 +1,29 @@
 import type { ControlContext } from '../control/control-context.js';
 import { splitEntry } from '../metadata/split-changes.js';
-import { askToPrepare } from '../split/split-requests.js';
+import type { SplitPreparation } from '../split/split-preparation.js';
 import type { PlannedSplit } from './split-plan.js';
 
 /** Begins the splits that the sweeps plan. The copy for one on disk may take long, so no sweep waits for it. */
 export class AutomaticSplits {
   /** Whether the voters of a group are making their copies. */
   isPreparing = false;
-  readonly #context: ControlContext;
+  readonly #metadata: ControlContext['metadata'];
+  readonly #preparation: SplitPreparation;
 
-  constructor(context: ControlContext) {
-    this.#context = context;
+  constructor({ metadata }: ControlContext, preparation: SplitPreparation) {
+    this.#metadata = metadata;
+    this.#preparation = preparation;
   }
 
   async begin(split: PlannedSplit): Promise<void> {
-    if (split.preparedBy === undefined)
-      return void (await this.#context.metadata.propose(splitEntry(split.group, split)));
+    const metadata = this.#metadata;
+    const propose = (): Promise<unknown> => metadata.propose(splitEntry(split.group, split));
+    if (split.needsCopies !== true) return void (await propose());
     this.isPreparing = true;
-    // The voter reports why a split has not begun.
-    void Promise.allSettled([this.#prepare(split.preparedBy, split)]).then(() => (this.isPreparing = false));
-  }
-
-  /** The voter gives up once nobody asks any more. */
-  async #prepare(voter: number, { group: parent, vshards }: PlannedSplit): Promise<void> {
-    const { metadata, peers, stopping } = this.#context;
-    while (metadata.acting && !metadata.state.movesPaused)
-      if ((await askToPrepare(peers, voter, { parent, vshards }, stopping)) !== undefined) return;
+    const isWanted = (): boolean => metadata.acting && !metadata.state.movesPaused;
+    // The preparation reports its failure, and a later sweep tries again.
+    void Promise.allSettled([this.#preparation.run(split.group, split.vshards, isWanted).then(propose)]).then(
+      () => (this.isPreparing = false),
+    );
   }
 }

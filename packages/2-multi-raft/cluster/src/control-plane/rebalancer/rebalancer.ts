@@ -8,6 +8,7 @@ import { type LeaderCall, redirect, serveOnLeader } from '../control/through-lea
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import { isBeingFounded } from '../metadata/being-founded.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import type { SplitPreparation } from '../split/split-preparation.js';
 import { AutomaticSplits } from './automatic-splits.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
 import { NODE_LOAD, FULL_NODE_LOAD, type NodeLoad } from './node-load.js';
@@ -27,6 +28,7 @@ const FILL_STEP = 0.02;
 export interface RebalancerOptions extends OwnLoadOptions, Pick<RebalancerLoopOptions, 'strays' | 'moveErrorOf'> {
   readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
   readonly firstSnapshots: FirstSnapshots;
+  readonly preparation: SplitPreparation;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
@@ -50,7 +52,7 @@ export class Rebalancer {
   constructor(options: RebalancerOptions) {
     const { config, peers } = options;
     const own = new OwnLoad(options);
-    const splits = new AutomaticSplits(options);
+    const splits = new AutomaticSplits(options, options.preparation);
     const parts = defaultParts(options, own, splits);
     this.#options = options;
     this.#own = own;

@@ -11,9 +11,8 @@ import {
 } from '@flotilla/routing/internal';
 import { mostPreferred } from '../leaders/leader-preference.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { DISK_SPLIT_LEVEL, hasRoomForGroup, isAtRest, targetOf } from '../metadata/split-changes.js';
+import { DISK_SPLIT_LEVEL, hasRoomForGroup, isAtRest, type Leaving, targetOf } from '../metadata/split-changes.js';
 import { dataGroups } from '../placement/placement-plan.js';
-import { voterOnDisk } from '../split/split-requests.js';
 import { evenCut, presentShares, weightOf } from './keyspace-cut.js';
 import type { KeyspaceSurvey } from './keyspace-survey.js';
 import type { GroupRates } from './load-rates.js';
@@ -36,8 +35,8 @@ export interface PlannedSplit {
   /** The named keyspaces that leave, in a split without vShards. */
   readonly keyspaces?: KeyspaceRange;
   readonly reason: 'size' | 'load';
-  /** For a group on disk: the voter that has the copies made before the split begins. */
-  readonly preparedBy?: number;
+  /** Set if the voters must first copy the data on their disks. */
+  readonly needsCopies?: true;
 }
 
 /** The input of `planSplit`. */
@@ -77,10 +76,16 @@ export async function planSplit(findings: SplitFindings): Promise<PlannedSplit |
     if (cooling.has(group) || leaderless?.has(group) === true || !isAtRest(state, group) || !canSplit) continue;
     const bytes = Math.min(...voters.map((node) => splitBytesOn(loads, node, group)));
     const split = await splitOf(findings, group, bytes);
-    const preparedBy = split && voterOnDisk(state, loads, group, split);
-    if (split !== undefined) return preparedBy === undefined ? split : { ...split, preparedBy };
+    if (split !== undefined) return needsCopies(loads, group, split) ? { ...split, needsCopies: true } : split;
   }
   return undefined;
+}
+
+/** Whether a split must be prepared before it begins. Named keyspaces are always in memory. */
+export function needsCopies(loads: readonly NodeLoad[], group: number, { vshards }: Leaving): boolean {
+  const isOnDisk = ({ splitsOnDisk, groups }: NodeLoad): boolean =>
+    splitsOnDisk === true && groups.some((totals) => totals.group === group);
+  return vshards.length > 0 && loads.some(isOnDisk);
 }
 
 /** What a node reports of its replica, unless that has stopped. A stopped one keeps its size, but cannot fork. */

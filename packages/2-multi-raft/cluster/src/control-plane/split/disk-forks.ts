@@ -1,6 +1,5 @@
 // A parent on disk keeps the data of the leaving vShards frozen from `fork` until `release`, and each voter copies it
 // into the child's folder. The held fork has only what is in memory: the sessions, and the store of a group of tenants.
-import type { FlotillaError } from '@flotilla/errors';
 import type { Split } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
@@ -12,7 +11,7 @@ import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
-import type { SplitAnswers } from './split-requests.js';
+import type { CopyRequests, CopyState, WantedCopy } from './copy-requests.js';
 
 /** The mark of a checkpoint during a copy. A replica that starts from it is empty, and gets a snapshot. */
 export const NO_STATE: SnapshotMark = { index: 0, term: 0, confState: /* @__PURE__ */ onlyVoters([]) };
@@ -58,7 +57,7 @@ export interface Deletion {
 /** What a machine on disk offers if its group can be split. */
 export interface DiskForks {
   /** `DiskSplits`. The machine brings it, so that browsers do not load it. */
-  readonly Steps: new (context: SplitContext) => DiskSteps;
+  readonly Steps: new (context: SplitContext, requests: CopyRequests) => DiskSteps;
   /** Whether the fork would have to do long work that is about to end by itself. */
   isBusy(split: Split): boolean;
   /** The disk space that a copy needs. Undefined: as much as the parent has. */
@@ -77,25 +76,21 @@ export interface DiskForks {
   deleteLeftovers(deletion: Deletion): Promise<void>;
 }
 
-/** What one node knows of the splits on its disk. */
-export interface DiskSplitReport {
-  /** Its copies. `copying` and `ready` come before the fork, and also before the split has begun. */
-  readonly copies: readonly {
-    readonly group: number;
-    readonly child: number;
-    readonly step: 'copying' | 'ready' | 'founding';
-    readonly copiedBytes: number;
-    /** An estimate; 0 if it is unknown. */
-    readonly totalBytes: number;
-  }[];
-  /** Why the last split of a group that this node has prepared did not begin, if that was lately. */
-  readonly refusals: readonly { readonly group: number; readonly error: FlotillaError }[];
+/** A copy on this node. `copying` and `ready` come before the fork, and also before the split has begun. */
+export interface CopyReport {
+  readonly group: number;
+  readonly child: number;
+  readonly step: 'copying' | 'ready' | 'founding';
+  readonly copiedBytes: number;
+  /** An estimate; 0 if it is unknown. */
+  readonly totalBytes: number;
 }
 
 /** What `SplitDriver` needs for groups on disk. */
-export interface DiskSteps extends SplitAnswers {
+export interface DiskSteps {
+  copy(wanted: WantedCopy): Promise<CopyState>;
   reconcile(pass: Pass): void;
-  report(): DiskSplitReport;
+  copyReports(): CopyReport[];
   /** Whether this node has a copy for a child that waits for the fork. */
   hasCopy(child: number): boolean;
   /** On the parent's leader: resolves when the fork would make calls wait only briefly. */

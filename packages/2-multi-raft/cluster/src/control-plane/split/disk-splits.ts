@@ -1,5 +1,5 @@
-import { type FlotillaError, isFlotillaError, notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
-import { childrenOf, vshardsOfGroup } from '@flotilla/routing/internal';
+import { notReady, overloaded } from '@flotilla/errors/internal';
+import { childrenOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
 import type { Group } from '../../host/group/group.js';
@@ -7,31 +7,25 @@ import type { FirstSnapshot } from '../../host/snapshot/first-snapshots.js';
 import type { SplittingMachine } from '../../host/split/group-splits.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { PendingSplit } from '../metadata/metadata-state.js';
+import { type CopyRequests, type CopyState, POLL_MS, type WantedCopy } from './copy-requests.js';
 import {
   copiesBeforeSplit,
   type DiskForks,
   diskForksOf,
-  type DiskSplitReport,
+  type CopyReport,
   type DiskSteps,
   type SplitContext,
 } from './disk-forks.js';
 import { deletionIn } from './leftover-deletion.js';
-import { hasCopiedMajority, POLL_MS, pollVoters, SplitPreparation } from './split-preparation.js';
-import type { CopyState, WantedCopy, WantedSplit } from './split-requests.js';
+import { UNBEGUN_COPIES } from './split-preparation.js';
 import { VoterCopy } from './voter-copy.js';
 
-/** How long the answer to `prepare` waits for the split to begin (ms). */
-const ANSWER_MS = 1_000;
 /** A copy for a split that has not begun is removed this long after the last question (ms). */
 const UNASKED_MS = 15_000;
 /** How long a leader waits for the voters beyond its majority, and for large changes (ms). */
 const STRAGGLERS_MS = 10_000;
 /** The pause between two looks for copies to give up and for data to delete (ms). */
 const UPKEEP_MS = 1_000;
-/** How long the status says why a split did not begin (ms). */
-const REPORTED_MS = 900_000;
-/** Each expects the same id for its child, so a node makes one at a time. */
-const COPIES = 'copies for splits that have not begun';
 
 /**
  * The steps that a split needs if the data is on disk.
@@ -44,56 +38,15 @@ const COPIES = 'copies for splits that have not begun';
  */
 export class DiskSplits implements DiskSteps {
   readonly #context: SplitContext;
-  /** By parent. */
-  readonly #preparations = new Map<number, SplitPreparation>();
-  readonly #refusals = new Map<number, { readonly error: FlotillaError; readonly atMs: number }>();
+  readonly #requests: CopyRequests;
   /** By child. */
   readonly #copies = new Map<number, VoterCopy>();
   /** Resolves when all copies that were given up have left their folders. */
   #removed: Promise<unknown> = Promise.resolve();
 
-  constructor(context: SplitContext) {
+  constructor(context: SplitContext, requests: CopyRequests) {
+    this.#requests = requests;
     this.#context = context;
-  }
-
-  async prepare(wanted: WantedSplit): Promise<number | undefined> {
-    const { runtime, stopping } = this.#context;
-    const preparation = this.#preparations.get(wanted.parent) ?? this.#begin(wanted);
-    if (typeof preparation === 'number') return preparation;
-    if (!isSame(preparation.wanted.vshards, wanted.vshards))
-      throw notReady(`group ${wanted.parent} is already being split`);
-    preparation.askedAtMs = runtime.now();
-    const answered = new AbortController();
-    const patience = delay(runtime, ANSWER_MS, AbortSignal.any([stopping, answered.signal])).then(() => undefined);
-    return await Promise.race([preparation.begun, patience]).finally(() => answered.abort());
-  }
-
-  /** Returns the child if the split has begun since the last question. */
-  #begin(wanted: WantedSplit): SplitPreparation | number {
-    const { view, onEvent, stopping, runtime } = this.#context;
-    const [{ parent, vshards }, { routing, splits }] = [wanted, view.state];
-    const begun = childrenOf(routing, parent).find((child) =>
-      isSame(splits.find((split) => split.child === child)?.vshards ?? vshardsOfGroup(routing, child), vshards),
-    );
-    if (begun !== undefined) return begun;
-    const preparation = new SplitPreparation(this.#context, this, wanted);
-    this.#preparations.set(parent, preparation);
-    void preparation.begun
-      .then(() => this.#refusals.delete(parent))
-      .catch((thrown: unknown) => {
-        const error = toFlotillaError(thrown);
-        if (stopping.aborted || error.code === 'Aborted') return;
-        // A move, or another split, is no problem.
-        const passes = isFlotillaError(error, 'Overloaded')
-          ? error.details.resource === COPIES
-          : error.code === 'NotReady';
-        if (!passes) this.#refusals.set(parent, { error, atMs: runtime.now() });
-        onEvent({ name: 'split.deferred', group: parent, error: error.message });
-      })
-      // A question that is on its way still gets the outcome.
-      .then(() => Promise.allSettled([delay(runtime, POLL_MS, stopping)]))
-      .then(() => this.#preparations.delete(parent));
-    return preparation;
   }
 
   async copy({ isWanted, ...split }: WantedCopy): Promise<CopyState> {
@@ -119,7 +72,7 @@ export class DiskSplits implements DiskSteps {
     const known = this.#copies.get(split.child);
     if (known !== undefined && isSameSplit(known.split, split)) return known;
     if (known !== undefined && this.#isWanted(known) && !this.#isBegun(split))
-      throw overloaded(COPIES, 1, {
+      throw overloaded(UNBEGUN_COPIES, 1, {
         message: `group ${known.split.parent} is being copied for a split. Wait for its end`,
       });
     if (known !== undefined) this.#end(known);
@@ -159,19 +112,11 @@ export class DiskSplits implements DiskSteps {
     this.#removed = Promise.all([this.#removed, copy.end()]).then(() => undefined);
   }
 
-  report(): DiskSplitReport {
-    const [copies, nowMs] = [[...this.#copies.values()], this.#context.runtime.now()];
-    return {
-      copies: copies.flatMap(({ split, failure, isFounding, isReady, copiedBytes, totalBytes }) => {
-        const step = isFounding ? 'founding' : isReady ? 'ready' : 'copying';
-        return failure === undefined
-          ? [{ group: split.parent, child: split.child, step, copiedBytes, totalBytes }]
-          : [];
-      }),
-      refusals: [...this.#refusals].flatMap(([group, { error, atMs }]) =>
-        nowMs < atMs + REPORTED_MS ? [{ group, error }] : [],
-      ),
-    };
+  copyReports(): CopyReport[] {
+    return [...this.#copies.values()].flatMap(({ split, failure, isFounding, isReady, copiedBytes, totalBytes }) => {
+      const step = isFounding ? 'founding' : isReady ? 'ready' : 'copying';
+      return failure === undefined ? [{ group: split.parent, child: split.child, step, copiedBytes, totalBytes }] : [];
+    });
   }
 
   hasCopy(child: number): boolean {
@@ -183,9 +128,9 @@ export class DiskSplits implements DiskSteps {
     const { runtime } = this.#context;
     let patientUntilMs = Infinity;
     await this.#whileLeading(split, async (forks) => {
-      const poll = await pollVoters(this.#context, this, split);
-      if (!hasCopiedMajority(poll) && poll.errors.length > 0) throw poll.errors[0];
-      if (!hasCopiedMajority(poll)) return false;
+      const poll = await this.#requests.poll(split);
+      if (!poll.hasCopiedMajority && poll.errors.length > 0) throw poll.errors[0];
+      if (!poll.hasCopiedMajority) return false;
       patientUntilMs = Math.min(patientUntilMs, runtime.now() + STRAGGLERS_MS);
       return runtime.now() > patientUntilMs || (!poll.states.includes('copying') && !forks.isBusy(split));
     });
@@ -195,7 +140,7 @@ export class DiskSplits implements DiskSteps {
     const { runtime } = this.#context;
     const untilMs = runtime.now() + STRAGGLERS_MS;
     await this.#whileLeading(split, async () => {
-      const { states } = await pollVoters(this.#context, this, split);
+      const { states } = await this.#requests.poll(split);
       return runtime.now() > untilMs || states.every((state) => state === 'founded');
     });
   }

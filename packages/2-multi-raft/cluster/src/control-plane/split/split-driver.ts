@@ -13,12 +13,20 @@ import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js'
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import { type DiskSplitReport, type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
-import { serveSplitRequests } from './split-requests.js';
+import { type CopyReport, type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
+import { CopyRequests } from './copy-requests.js';
+import { SplitPreparation, type SplitRefusal } from './split-preparation.js';
 
 /** Options for a `SplitDriver`. */
 export interface SplitDriverOptions extends SplitContext {
   readonly commands: Pick<ReplicaCommands, 'catchUp'>;
+}
+
+/** What one node knows of the splits on disk. */
+export interface DiskSplitReport {
+  readonly copies: readonly CopyReport[];
+  /** Of the splits that this node has prepared. */
+  readonly refusals: readonly SplitRefusal[];
 }
 
 /** One step of a split on this node. Idempotent. */
@@ -45,24 +53,27 @@ const RETRY_MS = 200;
  * `DiskSplits` adds to these steps if the data is on disk.
  */
 export class SplitDriver {
+  readonly preparation: SplitPreparation;
   readonly #options: SplitDriverOptions;
+  readonly #requests: CopyRequests;
   /** Children whose state this node has prepared. */
   readonly #prepared = new Set<number>();
   #disk: DiskSteps | undefined;
 
   constructor(options: SplitDriverOptions) {
     this.#options = options;
-    serveSplitRequests(options.peers, (parent) => this.#diskStepsOf(parent));
+    this.#requests = new CopyRequests(options, (wanted) => this.#diskStepsOf(wanted.parent)?.copy(wanted));
+    this.preparation = new SplitPreparation(options, this.#requests);
   }
 
   diskReport(): DiskSplitReport {
-    return this.#disk?.report() ?? { copies: [], refusals: [] };
+    return { copies: this.#disk?.copyReports() ?? [], refusals: this.preparation.refusals() };
   }
 
   /** Undefined unless this node has a replica of the group, whose data is on disk. */
   #diskStepsOf(group: number): DiskSteps | undefined {
     const forks = diskForksOf(this.#options.groups.set.get(group)?.machine);
-    return forks && (this.#disk ??= new forks.Steps(this.#options));
+    return forks && (this.#disk ??= new forks.Steps(this.#options, this.#requests));
   }
 
   reconcile(pass: Pass): void {

@@ -1,99 +1,82 @@
-import { aborted, isFlotillaError, notReady } from '@flotilla/errors/internal';
+import { aborted, type FlotillaError, isFlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
+import { nodeStops } from '../../host/errors.js';
+import type { ControlContext } from '../control/control-context.js';
 import type { PendingSplit } from '../metadata/metadata-state.js';
-import { checkSplit, checkSplitsOnDisk, nextChild, splitEntry } from '../metadata/split-changes.js';
-import type { SplitContext } from './disk-forks.js';
-import { COPY_FOR_SPLIT, type CopyState, type SplitAnswers, type WantedSplit } from './split-requests.js';
+import { checkSplit, checkSplitsOnDisk, nextChild } from '../metadata/split-changes.js';
+import { type CopyRequests, POLL_MS } from './copy-requests.js';
 
-/** The pause between two rounds of questions to the voters (ms). */
-export const POLL_MS = 50;
-/** A preparation is given up this long after the last question (ms). */
-const UNASKED_MS = 5_000;
 /** A preparation is given up if a voter's copy keeps failing, or no majority answers, for this long (ms). */
 const FAILING_MS = 30_000;
+/** How long the status says why a split did not begin (ms). */
+const REPORTED_MS = 900_000;
+/** The failures of a voter that another attempt would meet again. */
+const LASTING: readonly string[] = ['StorageFull', 'InvalidArgument', 'InvalidConfig', 'Overloaded', 'Internal'];
+/** Each copy for a split that has not begun expects the same id for its child, so a node makes one at a time. */
+export const UNBEGUN_COPIES = 'copies for splits that have not begun';
 
-/** What the voters of a parent have answered. */
-export interface Poll {
-  readonly voters: number;
-  readonly states: readonly CopyState[];
-  readonly errors: readonly unknown[];
-}
-
-/** Asks the voters that are alive. Never rejects. @param own How this node answers */
-export async function pollVoters(
-  { peers, view }: SplitContext,
-  own: SplitAnswers,
-  { parent, child, vshards }: PendingSplit,
-  isWanted: boolean = true,
-): Promise<Poll> {
-  const [voters, wanted] = [view.state.routing.groups.get(parent)?.voters ?? [], { parent, child, vshards, isWanted }];
-  const answers = await Promise.allSettled(
-    voters
-      .filter((node) => peers.isReachable(node) && peers.isAlive(node))
-      .map((node) =>
-        node === peers.nodeId ? own.copy(wanted) : peers.call(node, COPY_FOR_SPLIT, wanted, { group: parent }),
-      ),
-  );
-  return {
-    voters: voters.length,
-    states: answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
-    errors: answers.flatMap((answer): unknown[] => (answer.status === 'rejected' ? [answer.reason] : [])),
-  };
-}
-
-export function hasCopiedMajority({ voters, states }: Poll): boolean {
-  return 2 * states.filter((state) => state !== 'copying').length > voters;
+/** Why a split did not begin. */
+export interface SplitRefusal {
+  readonly group: number;
+  readonly error: FlotillaError;
 }
 
 /**
- * Has the voters of a group copy the leaving data, and then begins the split. Until then, group 0 knows nothing of it.
- * So the group can still move or replace a voter, and giving up changes nothing.
+ * Has the voters of a group on disk copy the leaving data before its split begins. Group 0 knows nothing of that. So
+ * the group can still move or replace a voter, and giving up changes nothing.
  */
 export class SplitPreparation {
-  readonly wanted: WantedSplit;
-  /** Resolves to the child. */
-  readonly begun: Promise<number>;
-  askedAtMs: number;
-  readonly #context: SplitContext;
-  readonly #own: SplitAnswers;
+  readonly #context: ControlContext;
+  readonly #requests: CopyRequests;
+  readonly #refusals = new Map<number, { readonly error: FlotillaError; readonly atMs: number }>();
 
-  constructor(context: SplitContext, own: SplitAnswers, wanted: WantedSplit) {
-    this.wanted = wanted;
-    this.askedAtMs = context.runtime.now();
+  constructor(context: ControlContext, requests: CopyRequests) {
     this.#context = context;
-    this.#own = own;
-    this.begun = this.#run();
+    this.#requests = requests;
   }
 
-  async #run(): Promise<number> {
-    const { metadata, view, runtime, stopping } = this.#context;
-    const { parent, vshards } = this.wanted;
+  /** The recent ones, for groups that have not been split since. */
+  refusals(): SplitRefusal[] {
+    const sinceMs = this.#context.runtime.now() - REPORTED_MS;
+    return [...this.#refusals].flatMap(([group, { error, atMs }]) => (atMs > sinceMs ? [{ group, error }] : []));
+  }
+
+  /** Resolves when the copies have caught up. The caller then begins the split, or they expire. */
+  async run(parent: number, vshards: readonly number[], isWanted: () => boolean): Promise<void> {
+    const { view, runtime, stopping, onEvent } = this.#context;
     let split: PendingSplit | undefined;
     try {
       for (let workedAtMs = runtime.now(); ; await delay(runtime, POLL_MS, stopping)) {
-        if (runtime.now() > this.askedAtMs + UNASKED_MS)
-          throw aborted('nobody waits for the split any more', { outcome: 'definite' });
         checkSplitsOnDisk(view.state);
         checkSplit(view.state, parent, { vshards });
         split = { parent, child: nextChild(view.state), vshards };
-        const poll = await pollVoters(this.#context, this.#own, split);
-        const lasting = poll.errors.find((error) => isFlotillaError(error) && LASTING.includes(error.code));
+        const { states, errors, hasAnsweringMajority } = await this.#requests.poll(split);
+        if (!isWanted()) throw aborted('the split was given up before it began', { outcome: 'definite' });
+        const lasting = errors.find((error) => isFlotillaError(error) && LASTING.includes(error.code));
         if (lasting !== undefined) throw lasting;
-        if (poll.errors.length === 0 && 2 * poll.states.length > poll.voters) workedAtMs = runtime.now();
-        else if (runtime.now() > workedAtMs + FAILING_MS)
-          throw poll.errors[0] ?? notReady(`group ${parent} cannot be split now: too few of its voters answer`);
-        const isCopied = poll.errors.length === 0 && !poll.states.includes('copying') && hasCopiedMajority(poll);
-        if (isCopied && split.child === nextChild(view.state))
-          return (await metadata.propose(splitEntry(parent, { vshards }), { signal: stopping })).node;
+        if (errors.length === 0 && hasAnsweringMajority) {
+          workedAtMs = runtime.now();
+          if (!states.includes('copying') && split.child === nextChild(view.state)) break;
+        } else if (runtime.now() > workedAtMs + FAILING_MS) {
+          throw errors[0] ?? notReady(`group ${parent} cannot be split now: too few of its voters answer`);
+        }
       }
-    } catch (error) {
-      // After an unknown outcome, the split may need the copies. Otherwise they expire.
-      if (split !== undefined && isFlotillaError(error) && error.outcome === 'definite')
-        await pollVoters(this.#context, this.#own, split, false);
+      this.#refusals.delete(parent);
+    } catch (thrown) {
+      if (stopping.aborted) throw nodeStops();
+      if (split !== undefined) await this.#requests.poll(split, false);
+      const error = toFlotillaError(thrown);
+      if (isProblem(error)) {
+        this.#refusals.set(parent, { error, atMs: runtime.now() });
+        onEvent({ name: 'split.deferred', group: parent, error: error.message });
+      }
       throw error;
     }
   }
 }
 
-/** The failures of a voter that another attempt would meet again. */
-const LASTING: readonly string[] = ['StorageFull', 'InvalidArgument', 'InvalidConfig', 'Overloaded', 'Internal'];
+/** A move of the group, or the copy for another split, ends by itself. */
+function isProblem(error: FlotillaError): boolean {
+  if (isFlotillaError(error, 'Overloaded')) return error.details.resource !== UNBEGUN_COPIES;
+  return error.code !== 'NotReady' && error.code !== 'Aborted';
+}

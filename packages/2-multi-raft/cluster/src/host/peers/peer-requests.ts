@@ -103,8 +103,7 @@ export const RequestId = {
   ListState: 135,
   ReadState: 136,
   QueryPage: 140,
-  PrepareSplit: 150,
-  CopyForSplit: 151,
+  CopyForSplit: 150,
 } as const;
 
 export interface RequestSender {

@@ -1,6 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { SimulatedNode } from '@flotilla/simulator';
+import { engineSplitSubject, tenantSplitSubject } from '@flotilla/simulator/internal';
 import { GROUP, idOf, type ScenarioRun } from './scenario-run.js';
 import type { Scenario, Scenarios } from './scenario.js';
 
@@ -69,6 +70,21 @@ export const SPLIT_SCENARIOS: Scenarios = {
         await run.wait(300);
       }
     },
+  },
+
+  // The operator of each of these two subjects keeps splitting the groups, while the clients write without a pause.
+  'engines-are-split': {
+    subject: engineSplitSubject,
+    faultsMs: 30_000,
+    workload: { clients: 8, pauseMs: 10 },
+    play: () => Promise.resolve(),
+  },
+  'tenants-are-split': {
+    subject: tenantSplitSubject,
+    faultsMs: 20_000,
+    config: { compaction: { entries: 200 } },
+    workload: { clients: 4, pauseMs: 5 },
+    play: () => Promise.resolve(),
   },
 
   // The parent takes a snapshot after its fork, and the power fails before any disk has the child.

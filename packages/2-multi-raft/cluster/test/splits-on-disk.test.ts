@@ -1,0 +1,156 @@
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { vshardOfKey } from '@flotilla/routing';
+import { encodeSessionEnvelope } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import { type ClusterNodeConfig, SessionStateMachine } from '../src/index.js';
+import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
+import { DiskMachine, machineDisks } from './world/disk-machine.js';
+
+/** Each command is its own key. */
+class SplittingMachine extends DiskMachine {
+  dropVshard(vshard: number): boolean {
+    const at = this.state.applied.findIndex(({ text }) => vshardOfKey(text) === vshard);
+    return at >= 0 && this.state.applied.splice(at, 1).length > 0;
+  }
+}
+
+const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
+const [STAYING, LEAVING] = [KEYS.slice(0, 3), KEYS.slice(3)];
+const vshards = LEAVING.map((key) => vshardOfKey(key));
+
+async function started(config: Partial<ClusterNodeConfig> = {}, names = ['a', 'b', 'c']) {
+  const disk = machineDisks();
+  const space = { freeBytes: 2 ** 30, folderBytes: 1_000 };
+  const world = new ClusterWorld({
+    config: { numGroups: 1, ...config },
+    nodeOptions: (name) => ({
+      machineFolders: Object.assign(disk(name), {
+        usage: async () => ({
+          freeBytes: space.freeBytes,
+          groupBytes: new Map([...disk(name).folders.keys()].map((group) => [group, space.folderBytes])),
+        }),
+      }),
+      stateMachine: () => new SessionStateMachine(new SplittingMachine(disk(name))),
+    }),
+  });
+  const nodes = await world.startCluster(...names);
+  await world.virtual.advance(5_000);
+  const call = (key: string, at = 0) => world.settle(nodes[at]!.node.call(key, utf8Encode(key)));
+  for (const key of KEYS) await call(key);
+  const textsOf = ({ name }: ClusterWorldNode, group: number) => disk(name).texts(group).toSorted();
+  /** Holds each step of a kind in the child, until the result is called. */
+  const hold = (step: 'restore' | 'checkpoint', held = nodes) => {
+    const released = Promise.withResolvers<void>();
+    for (const { name } of held) disk(name).before = (each, group) => each === step && group === 2 && released.promise;
+    return released.resolve;
+  };
+  return { world, nodes, disk, space, call, textsOf, hold };
+}
+
+test('the child gets the commands that come during the copy, and the parent deletes what has left', async () => {
+  const { world, nodes, disk, call, textsOf, hold } = await started();
+  const goOn = hold('restore');
+  const splitting = nodes[0]!.node.split(1, { vshards });
+  await world.virtual.advance(3_000);
+  for (const key of KEYS) await call(key);
+  expect(nodes[0]!.node.pendingSplits()).toEqual([]);
+  goOn();
+  await expect(world.settle(splitting)).resolves.toMatchObject({ child: 2 });
+  await world.virtual.advance(5_000);
+  const twice = (keys: string[]) => [...keys, ...keys].toSorted();
+  for (const node of nodes) expect([textsOf(node, 1), textsOf(node, 2)]).toEqual([twice(STAYING), twice(LEAVING)]);
+  // No voter has needed the child's snapshot.
+  expect(nodes.map(({ name }) => disk(name).machine(2).snapshots)).toEqual([0, 0, 0]);
+});
+
+test('giving up during the copy changes nothing, and frees the folders', async () => {
+  const { world, nodes, disk, hold } = await started();
+  const [goOn, stop] = [hold('restore', nodes.slice(1)), new AbortController()];
+  const splitting = nodes[0]!.node.split(1, { vshards, signal: stop.signal });
+  await world.virtual.advance(3_000);
+  stop.abort();
+  await expect(world.settle(splitting)).rejects.toMatchObject({ code: 'Aborted', outcome: 'definite' });
+  goOn();
+  await world.virtual.advance(30_000);
+  expect(nodes[0]!.node.routing().groups.size).toBe(2);
+  for (const { name } of nodes) expect([await disk(name).list(), disk(name).kept]).toEqual([[1], []]);
+});
+
+test('a start removes the copy that a crash has interrupted', async () => {
+  const { world, nodes, disk, hold } = await started();
+  hold('restore', nodes.slice(1));
+  nodes[0]!.node.split(1, { vshards }).catch(() => undefined);
+  await world.virtual.advance(3_000);
+  for (const node of nodes) node.crash();
+  expect(await disk('a').list()).toEqual([1, 2]);
+  await nodes[0]!.start();
+  await world.virtual.advance(1_000);
+  expect([await disk('a').list(), disk('a').kept]).toEqual([[1], []]);
+});
+
+test('a split that lacks disk space does not begin, and the node says why', async () => {
+  const { world, nodes, space } = await started();
+  space.freeBytes = 1_000;
+  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({ code: 'StorageFull' });
+  expect(nodes[0]!.node.routing().groups.size).toBe(2);
+  const refusals = nodes.flatMap(({ node }) => node.internals().requireMember().control.splits.diskReport().refusals);
+  expect(refusals).toMatchObject([{ group: 1, error: { code: 'StorageFull' } }]);
+});
+
+test('a split waits for the cluster level from which all members can replay it', async () => {
+  const { world, nodes } = await started({ maxClusterLevel: 11 });
+  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({ code: 'InvalidArgument' });
+});
+
+test('a command that names no vShard is refused', async () => {
+  const { world } = await started();
+  const bare = encodeSessionEnvelope({ kind: 'bare', command: utf8Encode('a') });
+  const proposal = world.leader(1)!.node.proposeToGroup(1, bare);
+  await expect(world.settle(proposal)).rejects.toMatchObject({ code: 'InvalidArgument' });
+});
+
+test('a voter that was away during the split gets the child from a peer', async () => {
+  const { world, nodes, textsOf } = await started();
+  nodes[2]!.crash();
+  await world.virtual.advance(5_000);
+  await world.settle(nodes[0]!.node.split(1, { vshards }));
+  await nodes[2]!.start();
+  await world.virtual.advance(20_000);
+  expect([textsOf(nodes[2]!, 1), textsOf(nodes[2]!, 2)]).toEqual([STAYING, LEAVING]);
+});
+
+test('a repair between the fork and the founding makes the child from the frozen data', async () => {
+  const { world, nodes, disk, textsOf } = await started({ rebalanceIntervalMs: 0 }, ['a', 'b', 'c', 'd', 'e']);
+  await world.until(() => world.leader(0)?.node.groupStatus(0).members.length === 5);
+  const voters = nodes.filter(({ node }) => node.groupStatuses().some(({ group }) => group === 1));
+  const hasForked = ({ node }: ClusterWorldNode) =>
+    (node.stateMachine(1) as SessionStateMachine).heldFork !== undefined;
+  for (const voter of voters) {
+    disk(voter.name).before = (_step, group) => {
+      if (group === 2 && voter.node.pendingSplits().length > 0 && hasForked(voter))
+        throw new Error('the child is not founded');
+    };
+  }
+  const [survivor, ...lost] = voters;
+  survivor!.node.split(1, { vshards }).catch(() => undefined);
+  await world.until(() => voters.every(hasForked));
+  for (const node of lost) node.crash();
+  await world.virtual.advance(5_000);
+  await world.settle(survivor!.node.repair({}));
+  await world.virtual.advance(20_000);
+  expect([textsOf(survivor!, 1), textsOf(survivor!, 2)]).toEqual([STAYING, LEAVING]);
+});
+
+test('a group is split by itself while its data is too large, whatever its folder takes', async () => {
+  const { world, nodes, space, call } = await started({ numGroups: 2, splitBytes: 2_000, rebalanceIntervalMs: 1_000 });
+  const groups = () => nodes[0]!.node.routing().groups.size - 1;
+  space.folderBytes = 1_000_000;
+  await world.virtual.advance(30_000);
+  expect(groups()).toBe(2);
+  for (let at = 0; at < 200; at++) await call(`key ${at}`);
+  space.folderBytes = 2_000_000;
+  await world.virtual.advance(120_000);
+  const settled = groups();
+  await world.virtual.advance(60_000);
+  expect([settled > 2, groups()]).toEqual([true, settled]);
+});

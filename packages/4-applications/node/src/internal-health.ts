@@ -19,3 +19,4 @@ export { endangeredGroups, groupsLeftWithoutRelease } from './health/stop-check.
 export { type BackupStanding, backupStanding } from './health/backup-problems.js';
 export { blockedGroupProblems, typedMachineTotals } from './health/rollout-problems.js';
 export { databaseTotals, type TenantTotals, tenantTotals } from './health/tenant-problems.js';
+export { splitStepText, splitsUnderWay, type SplitUnderWay } from './health/splits-under-way.js';

@@ -162,4 +162,20 @@ export interface NodeReport {
     | undefined;
   /** Splits that have begun and not ended. */
   readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
+  /** This node's copies of the data that leaves a group on disk. Its voters make them before the split begins. */
+  readonly splitCopies?:
+    | readonly {
+        readonly group: number;
+        readonly child: number;
+        /** `ready`: it follows the changes, and waits for the other voters. `founding`: it becomes the new group. */
+        readonly step: 'copying' | 'ready' | 'founding';
+        readonly copiedBytes: number;
+        /** An estimate; 0 if it is unknown. */
+        readonly totalBytes: number;
+      }[]
+    | undefined;
+  /** Splits on disk that this node has prepared lately and that did not begin, each with its error. */
+  readonly splitRefusals?:
+    | readonly { readonly group: number; readonly code: string; readonly reason: string }[]
+    | undefined;
 }

@@ -12,6 +12,7 @@ export type ConsoleStatus = Pick<
   | 'otherGroups'
   | 'moves'
   | 'splits'
+  | 'splitCopies'
   | 'replicationFactor'
 > & {
   readonly version: string;

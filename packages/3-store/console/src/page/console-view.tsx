@@ -16,6 +16,7 @@ import { type ConsoleStatus, groupsOf, peersOf, type Sample } from './console-da
 import { FinishedMoves } from './finished-moves.js';
 import { GroupRanking } from './group-ranking.js';
 import { latencies } from './latency.js';
+import { splitStates } from './split-states.js';
 import { type Standing, standingOf } from './standing.js';
 import { namesOf, StatusRecorder } from './status-recorder.js';
 import { Tabs, useTab } from './tabs.js';
@@ -203,17 +204,12 @@ const PHASES = {
   leaving: 'removing the old replica',
 } as const;
 
-/** Groups that move now, and those that have arrived since the page was opened. */
+/** Groups that move or split now, and those that have arrived since the page was opened. */
 function Moves({ status }: { readonly status: ConsoleStatus }): VNode {
   const names = namesOf(status);
   const list = (ids: readonly number[]): string => ids.map((id) => names.get(id) ?? `node ${id}`).join(', ') || '–';
   const rows = [
-    ...(status.splits ?? []).map(({ group, child }) => ({
-      group,
-      from: [],
-      to: [],
-      state: `splitting off group ${child}`,
-    })),
+    ...splitStates(status).map((split) => ({ ...split, from: [], to: [] })),
     ...(status.moves ?? []).map((move) => ({ ...move, state: PHASES[move.phase] })),
     ...finished.latest.map((move) => ({ ...move, state: `done at ${move.at.toLocaleTimeString()}` })),
   ].map(({ group, from, to, state }) => [group === 0 ? 'metadata' : `group ${group}`, list(from), list(to), state]);

@@ -9,6 +9,7 @@ import { moveProblems } from './move-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
 import { rolloutProblems } from './rollout-problems.js';
+import { splitProblems } from './split-problems.js';
 import { tenantProblems } from './tenant-problems.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
 
@@ -50,6 +51,7 @@ function healthOf(answers: readonly NodeAnswer[], isOwnView: boolean): ClusterHe
     ...nodeProblems(answers, groups, nameOf),
     ...trailingProblems(trailingReplicas(groups), nameOf),
     ...moveProblems(reports, nameOf),
+    ...splitProblems(reports),
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),
     ...machineProblems(reports, nameOf),

@@ -2,9 +2,10 @@ import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client/i
 import { printable } from '../log/printable.js';
 import { idAndName, latestReport, nodeNames, reportsOf } from './known-nodes.js';
 import { groupList, timeText } from './problem.js';
+import { splitStepText, splitsUnderWay } from './splits-under-way.js';
 import { unheardPeers } from './unheard-peers.js';
 
-/** What the cluster does by itself about its problems, and which replicas move. One printable line each. */
+/** What the cluster does by itself about its problems, and which groups move or split. One printable line each. */
 export function healingSteps(answers: readonly NodeAnswer[]): string[] {
   const reports = reportsOf(answers);
   const latest = latestReport(reports);
@@ -39,6 +40,7 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
         `healing: after ${timeText(replaceDeadAfterMs)} without ${named([node])}, other servers get its replicas if they have room`,
     ),
     ...[...ways].map(([way, some]) => `moving: ${groupList(some.map(({ group }) => group))} ${way}`),
+    ...splitsUnderWay(reports).map((split) => `splitting: group ${split.group}: ${splitStepText(split)}`),
   ].map(printable);
 }
 

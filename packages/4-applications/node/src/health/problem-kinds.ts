@@ -33,6 +33,7 @@ export const SEVERITIES = {
   move_failed: 'warning',
   move_stalled: 'warning',
   no_space_for_replicas: 'warning',
+  split_refused: 'warning',
   moves_paused: 'warning',
   removal_blocked: 'warning',
   quota_low: 'warning',

@@ -75,9 +75,7 @@ function ofWholeCluster(all: readonly MemberTenantsReport[]): Problem[] {
   const large = all.flatMap(({ largeGroups = [] }) => largeGroups).toSorted((one, other) => one.group - other.group);
   const groups = large.map(({ group }) => group);
   const gibibytes = Math.round(Math.max(...large.map(({ bytes }) => bytes)) / 2 ** 30);
-  const tooLarge =
-    `the tenants in ${groupList(groups)} take up to ${gibibytes} GiB, more than is advised for one group. Moves and repairs take long, ` +
-    'and a cluster with databases does not split its groups. Remove or vacuum tenants, or copy them to a cluster with more groups';
+  const tooLarge = `the tenants in ${groupList(groups)} take up to ${gibibytes} GiB, more than is advised for one group. Moves and repairs take long`;
   return [
     ...waiting.slice(0, 1).map(({ waitsFor }) =>
       problem('database_waiting', `the commands of databases wait: ${waitsFor}`, {

@@ -123,6 +123,8 @@ const REPORT: Permitted<OwnReport> = {
   otherGroups: { group: true, leader: true, voters: true, learners: true, vshardCount: true },
   moves: { group: true, from: true, to: true, phase: true },
   splits: { group: true, child: true },
+  splitCopies: { group: true, child: true, step: true, copiedBytes: true, totalBytes: true },
+  splitRefusals: { group: true, code: true, reason: withheld },
   stuckReplicas: { group: true, node: true, forMs: true, retryInMs: true, error: withheld },
   probations: { node: true, reason: true, endsInMs: true },
   blockedRemovals: { node: true, reason: true },

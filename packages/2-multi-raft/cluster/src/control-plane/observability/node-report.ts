@@ -1,3 +1,4 @@
+import { reasonOf } from '@flotilla/errors/internal';
 import { isSettled, vshardCounts } from '@flotilla/routing/internal';
 import type {
   GroupReport as WireGroupReport,
@@ -30,6 +31,7 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
   const [metadata, lifecycle] = [node.view.state, node.state];
   const groups = member?.data.groups.statuses() ?? [];
   const reads = new Map(member?.data.groups.loads().map(({ group, readsTotal }) => [group, readsTotal]));
+  const { copies = [], refusals = [] } = member?.control.splits.diskReport() ?? {};
   return {
     id: node.nodeId,
     name: config.nodeName ?? '',
@@ -72,6 +74,8 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     moves: moveReports(metadata),
     ...member?.control.rebalancer.troubles(),
     splits: metadata.splits.map(({ parent, child }) => ({ group: parent, child })),
+    splitCopies: copies,
+    splitRefusals: refusals.map(({ group, error }) => ({ group, code: error.code, reason: reasonOf(error) })),
   };
 }
 

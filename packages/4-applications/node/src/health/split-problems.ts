@@ -1,0 +1,23 @@
+import type { NodeReport } from '@flotilla/client';
+import { type Problem, problem } from './problem.js';
+
+/** Advice for the errors whose cause is known from their code. */
+const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
+  StorageFull:
+    'The group serves as before. Each voter needs space for a copy of the data that leaves: free or add disk space, or add servers.',
+};
+
+/** Why splits did not begin: one problem for each group, unless another attempt has begun since. */
+export function splitProblems(reports: readonly NodeReport[]): readonly Problem[] {
+  const begun = new Set(reports.flatMap(({ splits = [] }) => splits).map(({ group }) => group));
+  const refusals = new Map(reports.flatMap(({ splitRefusals = [] }) => splitRefusals).map((one) => [one.group, one]));
+  return [...refusals.values()]
+    .filter(({ group }) => !begun.has(group))
+    .map(({ group, code, reason }) => {
+      const advice = ADVICE_BY_CODE[code];
+      return problem('split_refused', `a split of group ${group} did not begin (${code}): ${reason}`, {
+        groups: [group],
+        ...(advice !== undefined && { advice }),
+      });
+    });
+}

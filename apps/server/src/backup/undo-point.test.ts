@@ -3,7 +3,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { LocalCluster } from '@flotilla/testing';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { steppedRuntime } from '../../../../packages/1-basics/runtime/test/stepped-runtime.js';
-import { keyWords, prepareUndo, undoCommand } from './undo-point.js';
+import { keyWords } from '../output/shell-words.js';
+import { prepareUndo, undoCommand } from './undo-point.js';
 
 const POINT = { to: '/my backups', cluster: 'c1', time: '2027-01-03T14:04:00.123Z', timeMs: 1, isComplete: true };
 const OPTIONS = { timeoutMs: 1_000, point: true };

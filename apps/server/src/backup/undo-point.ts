@@ -4,6 +4,7 @@ import { aborted, isFlotillaError, reasonOf } from '@flotilla/errors/internal';
 import { hasAutomaticBackups, takeUndoPoint } from '@flotilla/node/internal/server';
 import type { ConnectionOptions } from '../cli/command-options.js';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
+import { connectionWords } from '../cli/connection-words.js';
 import { confirmed, errorLine, warn } from '../output/print.js';
 import { shellWords } from '../output/shell-words.js';
 
@@ -20,15 +21,6 @@ export interface Undo {
   /** Why the automatic backups took no point. */
   readonly failure?: string;
 }
-
-const CONNECTION_FLAGS = {
-  endpoints: '--endpoints',
-  tokenFile: '--token-file',
-  tlsCa: '--tls-ca',
-  tlsCert: '--tls-cert',
-  tlsKey: '--tls-key',
-  spiffeServers: '--spiffe-servers',
-} as const;
 
 /**
  * Takes a point, if the cluster has automatic backups. If that fails, it warns, and asks whether to go on. Resolves to
@@ -68,20 +60,10 @@ export function undoCommand(
   wordsFor: (to: string) => readonly string[],
 ): string | undefined {
   if (point === undefined) return undefined;
-  const connection = Object.entries(CONNECTION_FLAGS).flatMap(([name, flag]) => {
-    const value = options[name as keyof typeof CONNECTION_FLAGS];
-    return value === undefined ? [] : [flag, value];
-  });
-  if (options.allowPlain === true) connection.push('--allow-plain');
-  const flags = ['--at', point.time, '--cluster', point.cluster, ...connection];
+  const flags = ['--at', point.time, '--cluster', point.cluster, ...connectionWords(options)];
   const words = wordsFor(point.to);
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   return shellWords(['flotilla', ...words.toSpliced(end, 0, ...flags)]);
-}
-
-/** The words for keys at the end of a command. A key that begins with a dash would be taken for a flag. */
-export function keyWords(keys: readonly string[]): readonly string[] {
-  return keys.some((key) => key.startsWith('-')) ? ['--', ...keys] : keys;
 }
 
 /** The line for the command of `undoCommand`. */

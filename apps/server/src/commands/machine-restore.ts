@@ -9,7 +9,6 @@ import { liveHead, restoreInstance } from '../backup/restore-instance.js';
 import { savedInstance } from '../backup/saved-instance.js';
 import { SavedPairs } from '../backup/saved-pairs.js';
 import {
-  keyWords,
   prepareUndo,
   undoCommand,
   undoJson,
@@ -21,6 +20,7 @@ import { clusterCommand } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
 import { confirmed, printResult, warn } from '../output/print.js';
+import { keyWords } from '../output/shell-words.js';
 import { MACHINE_HELP, restoreLines } from './machine-text.js';
 
 /** `flotilla machine restore BACKUP MACHINE [KEY]`: takes one instance of a running cluster back to a backup. */

@@ -1,13 +1,12 @@
 import { callerOf } from '@flotilla/client/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import type { Command } from 'commander';
-import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
-import { migrationSteps } from '../moves/moves.js';
+import { migrateWithProgress, splitWithProgress } from '../moves/move-progress.js';
 import { printResult } from '../output/print.js';
-import { withProgress } from '../output/progress.js';
 import { memberOf } from './members.js';
 
 interface SplitOptions extends ConnectionOptions {}
@@ -22,11 +21,7 @@ export function splitCommand(): Command {
       listOf(wholeNumber(0, VSHARD_COUNT - 1)),
     )
     .action(async (group: number, vshards: readonly number[], options: SplitOptions, command: Command) => {
-      const call = {
-        ...givenTimeout(command),
-        ...(vshards.length === 0 ? {} : { vshards }),
-      };
-      const report = await withClient(options, ({ admin }) => callerOf(admin).call('split', { group }, call));
+      const report = await withClient(options, (client) => splitWithProgress(client, group, vshards, command));
       const { length } = report.vshards;
       printResult(options, report, [
         `group ${group} gave ${length} vShard${length === 1 ? '' : 's'} to the new group ${report.child}`,
@@ -42,12 +37,7 @@ export function migrateCommand(): Command {
     .action(async (vshard: number, node: string, options: SplitOptions, command: Command) => {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
-        const call = givenTimeout(command);
-        const work = callerOf(client.admin).call('migrate', { vshard, node: id }, call);
-        const stepsLeft = migrationSteps(id);
-        const report = await withProgress(`moving vShard ${vshard}`, work, async () =>
-          stepsLeft(await client.admin.statuses()),
-        );
+        const report = await migrateWithProgress(client, vshard, id, command);
         const but = report.remark === undefined ? '' : `, but ${report.remark}`;
         printResult(options, report, [
           `vShard ${vshard} is in group ${report.group}, on nodes ${report.voters.join(', ')}${but}`,

@@ -19,18 +19,11 @@ import { PLACE_HELP, withPointOptions, withUndoOption } from '../backup/restore-
 import { loadHistoryReader } from '../backup/history-reader.js';
 import { migratedLines, warnOfMigrations } from '../backup/migration-warning.js';
 import { temporaryFolderFor } from '../backup/temporary-folder.js';
-import {
-  keyWords,
-  prepareUndo,
-  type Undo,
-  undoCommand,
-  undoJson,
-  undoLines,
-  type UndoOptions,
-} from '../backup/undo-point.js';
+import { prepareUndo, type Undo, undoCommand, undoJson, undoLines, type UndoOptions } from '../backup/undo-point.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { confirmed, errorLine, printResult, warn } from '../output/print.js';
+import { keyWords } from '../output/shell-words.js';
 import { restoreLines } from './machine-text.js';
 import { KEY_HELP, subcommand, type TenantOptions, withTenants } from './tenant-options.js';
 

@@ -3,11 +3,11 @@ import type { FlotillaClient, NodeReport } from '@flotilla/client';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { databaseTotals, groupList, reportsOf, type TenantTotals } from '@flotilla/node/internal/health';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
-import { vshardOfKey } from '@flotilla/routing';
-import { headOfTenant } from '@flotilla/tenants/internal';
+import { factsOfTenant, type TenantFacts, tenantName, vshardOfTenant } from '@flotilla/tenants/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
+import { NotFound } from '../errors/exit-code.js';
 
 export const KEY_HELP = 'the key of the tenant, if it has one';
 
@@ -61,9 +61,16 @@ export function vshardsOfGroups({ layout }: FlotillaClient, groups: readonly num
 /** Unlike its group, the vShard of a tenant stays the same through a split. The result takes a qualified key. */
 export function isInVshards(vshards: readonly number[]): (key: string) => boolean {
   const wanted = new Set(vshards);
-  return (key) => wanted.has(vshardOfKey(headOfTenant(key)));
+  return (key) => wanted.has(vshardOfTenant(key));
 }
 
 export function groupOfTenant(client: FlotillaClient, key: string): number {
-  return client.layout.vshards[vshardOfKey(headOfTenant(key))] as number;
+  return client.layout.vshards[vshardOfTenant(key)] as number;
+}
+
+/** @throws {NotFound} */
+export async function existingTenant(client: FlotillaClient, key: string): Promise<TenantFacts> {
+  const facts = await factsOfTenant(client, key);
+  if (facts === undefined) throw new NotFound(`${tenantName(key)} does not exist; see flotilla tenant list`);
+  return facts;
 }

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { type FlotillaClient, groupsOf } from '@flotilla/client/internal';
+import { groupsOf } from '@flotilla/client/internal';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { printable } from '@flotilla/node/internal';
 import { idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
@@ -12,7 +12,6 @@ import {
 } from '@flotilla/protocol/internal';
 import {
   checkTenantKey,
-  factsOfTenant,
   historyOfTenant,
   type TenantFacts,
   tenantName,
@@ -24,16 +23,18 @@ import { NO_KEY } from '@flotilla/client';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { listOf, wholeNumber } from '../cli/flag-values.js';
-import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { confirmed, json, line, printResult, stdoutDrained, warn } from '../output/print.js';
 import { type Cell, NO_LEADER, printTable } from '../output/table.js';
+import { isolationAdvice } from '../top/hot-tenants.js';
 import { type TenantFigure, tenantFigures } from '../top/tenant-figures.js';
 import { migrateAll } from './migrate-all.js';
 import { copyFromCommand } from './tenant-copy-from.js';
 import { havingRun, migrationId } from './tenant-histories.js';
+import { isolateCommand } from './tenant-isolate.js';
 import {
   checkDatabase,
+  existingTenant,
   groupOfTenant,
   isInVshards,
   vshardsOfGroups,
@@ -62,11 +63,12 @@ interface ChangeOptions extends TenantOptions {
 export function tenantCommand(): Command {
   return commandGroup(
     'tenant',
-    'list, query, measure, copy, replace, restore, remove, vacuum and migrate the SQLite databases of tenants',
+    'list, query, measure, isolate, copy, replace, restore, remove, vacuum and migrate the SQLite databases of tenants',
     [
       listCommand(),
       tenantQueryCommand(),
       topCommand(),
+      isolateCommand(),
       showCommand(),
       copyToCommand(),
       copyFromCommand(),
@@ -140,8 +142,9 @@ function topCommand(): Command {
         checkDatabase(reportsOf(statuses), database);
         const figures = await tenantFigures(admin, statuses, { sort, limit, intervalMs, database }, timeoutMs);
         if (options.json === true) return json(figures);
-        const { tenants, missing, missingGroups } = figures;
+        const { tenants, hotTenants, missing, missingGroups } = figures;
         printTable(['DATABASE', 'TENANT', 'FILE', 'CALLS/S', 'RUN MS/S', 'GROUP', 'LEADER'], tenants.map(topRow));
+        for (const text of isolationAdvice(hotTenants, options)) line(text);
         for (const { server, reason } of missing) warn(`the figures lack the calls that ran on ${server}: ${reason}`);
         if (missingGroups.length > 0) warn(`the list lacks the tenants of these groups: ${missingGroups.join(', ')}`);
       }),
@@ -160,7 +163,7 @@ function showCommand(): Command {
     .action((given: string | undefined, options: TenantOptions & { readonly migrations?: boolean }) =>
       withTenants(options, async (client, database) => {
         const key = checkTenantKey(given, database);
-        const facts = await existing(client, key);
+        const facts = await existingTenant(client, key);
         const answers = await client.admin.statuses();
         const group = groupOfTenant(client, key);
         const { leader = null, replicas = [] } = groupsOf(answers).find((each) => each.group === group) ?? {};
@@ -193,7 +196,7 @@ function copyToCommand(): Command {
       ) =>
         withTenants(options, async (client, database) => {
           const [key, { consistency }] = [checkTenantKey(given, database), options];
-          if (consistency !== 'stale') await existing(client, key);
+          if (consistency !== 'stale') await existingTenant(client, key);
           const bytes = await copyTenantToFile(callerPartsOf(client), key, resolve(file), {
             consistency,
             signal: interruption(),
@@ -212,7 +215,7 @@ function removeCommand(): Command {
     .action((given: string | undefined, options: ChangeOptions) =>
       withTenants(options, async (client, database) => {
         const key = checkTenantKey(given, database);
-        const { bytes } = await existing(client, key);
+        const { bytes } = await existingTenant(client, key);
         if (!(await confirmed(`Remove ${tenantName(key)}, which has ${byteSize(bytes)}?`, options))) return;
         const removed = await client.machine(database).remove(given ?? NO_KEY);
         printResult(options, { key: given ?? null, removed }, [`removed ${tenantName(key)}`]);
@@ -226,17 +229,11 @@ function vacuumCommand(): Command {
     .action((given: string | undefined, options: TenantOptions) =>
       withTenants(options, async (client, database) => {
         const key = checkTenantKey(given, database);
-        await existing(client, key);
+        await existingTenant(client, key);
         const { bytesBefore, bytes } = await vacuumTenant(client, key, { signal: interruption() });
         printResult(options, { key: given ?? null, bytesBefore, bytes }, [
           `${tenantName(key)} had ${byteSize(bytesBefore)}, and has ${byteSize(bytes)}`,
         ]);
       }),
     );
-}
-
-async function existing(client: FlotillaClient, key: string): Promise<TenantFacts> {
-  const facts = await factsOfTenant(client, key);
-  if (facts === undefined) throw new NotFound(`${tenantName(key)} does not exist; see flotilla tenant list`);
-  return facts;
 }

@@ -6,7 +6,9 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { json, stdoutDrained } from '../output/print.js';
+import { type HotTenant, isolationAdvice } from '../top/hot-tenants.js';
 import { Screen } from '../top/screen.js';
+import { calledTenants } from '../top/tenant-figures.js';
 import { takeSample, type TopFigures, topFigures } from '../top/top-figures.js';
 import { topLines } from '../top/top-text.js';
 
@@ -29,30 +31,36 @@ export function topCommand(): Command {
     });
 }
 
-async function showLive(client: FlotillaClient, { intervalMs }: TopOptions): Promise<void> {
+async function showLive(client: FlotillaClient, options: TopOptions): Promise<void> {
   using screen = new Screen();
-  for await (const figures of measure(client, intervalMs, AbortSignal.any([screen.quit, interruption()]))) {
-    screen.show((rows) => topLines(figures, rows));
+  for await (const figures of measure(client, options.intervalMs, AbortSignal.any([screen.quit, interruption()]))) {
+    screen.show((rows) => topLines(figures, rows, isolationAdvice(figures.hotTenants, options)));
   }
 }
 
 async function print(client: FlotillaClient, options: TopOptions): Promise<void> {
   let printed = 0;
   for await (const figures of measure(client, options.intervalMs, interruption())) {
+    const advice = isolationAdvice(figures.hotTenants, options);
     if (options.json === true) json({ at: new Date().toISOString(), ...figures });
-    else process.stdout.write(`${printed === 0 ? '' : '\n'}${topLines(figures).join('\n')}\n`);
+    else process.stdout.write(`${printed === 0 ? '' : '\n'}${topLines(figures, Infinity, advice).join('\n')}\n`);
     if (++printed === (options.count ?? 1)) return;
     await stdoutDrained();
   }
 }
 
-async function* measure({ admin }: FlotillaClient, intervalMs: number, signal: AbortSignal): AsyncIterable<TopFigures> {
+async function* measure(
+  { admin }: FlotillaClient,
+  intervalMs: number,
+  signal: AbortSignal,
+): AsyncIterable<TopFigures & { readonly hotTenants: readonly HotTenant[] }> {
   let before = await takeSample(admin);
   for (;;) {
+    const called = calledTenants(admin, before.answers, intervalMs);
     await delay(systemRuntime, intervalMs, signal).catch(() => undefined);
     if (signal.aborted) return;
     const now = await takeSample(admin);
-    yield topFigures(before, now);
+    yield { ...topFigures(before, now), hotTenants: (await called).hotTenants };
     before = now;
   }
 }

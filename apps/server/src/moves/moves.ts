@@ -19,18 +19,3 @@ export function movesLeft(answers: readonly NodeAnswer[], homes: readonly number
   const missing = homes.map((home) => Math.max(0, share - voters.filter((voter) => voter === home).length));
   return Math.max(movesOf(answers).length, sum(missing));
 }
-
-const STEPS_LEFT = { splitting: 4, starting: 3, copying: 2, leaving: 1 } as const;
-
-/** Counts down the steps of a migration. Its group is the one with a single vShard that moves to the node. */
-export function migrationSteps(node: number): (answers: readonly NodeAnswer[]) => number {
-  let group: number | undefined;
-  return (answers) => {
-    const single = new Set(groupsOf(answers).flatMap((summary) => (summary.vshardCount === 1 ? [summary.group] : [])));
-    const moves = movesOf(answers);
-    group ??= moves.find((move) => single.has(move.group) && move.to.includes(node))?.group;
-    return STEPS_LEFT[
-      group === undefined ? 'splitting' : (moves.find((move) => move.group === group)?.phase ?? 'leaving')
-    ];
-  };
-}

@@ -44,13 +44,32 @@ export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft
   if (!process.stderr.isTTY) return await work;
   using bar = progressBar(title);
   let total = 0;
-  let isOver = false;
-  const poll = async (): Promise<void> => {
-    // Best effort: after a failure, the next poll tries again.
-    const left = await stepsLeft().catch(() => undefined);
-    if (isOver) return;
+  return await whilePolling(work, stepsLeft, (left) => {
     total = Math.max(total, left ?? 0);
     if (left !== undefined && total > 0) bar.at(total - left, total);
+  });
+}
+
+/** Shows the seconds that have passed while the work lasts, and the text that is polled. See `progressCounter`. */
+export async function withProgressText<T>(work: Promise<T>, text: () => Promise<string | undefined>): Promise<T> {
+  using counter = progressCounter(true);
+  const startedAt = performance.now();
+  return await whilePolling(work, text, (now = 'waiting for the cluster') =>
+    counter.show(`${Math.round((performance.now() - startedAt) / 1_000)} s, ${printable(now)}`),
+  );
+}
+
+/** Best effort: a poll that fails gives undefined, and the next one tries again. */
+async function whilePolling<T, State>(
+  work: Promise<T>,
+  read: () => Promise<State>,
+  show: (state: State | undefined) => void,
+): Promise<T> {
+  let isOver = false;
+  const poll = async (): Promise<void> => {
+    const state = await read().catch(() => undefined);
+    if (isOver) return;
+    show(state);
     timer = setTimeout(() => void poll(), POLL_MS);
   };
   let timer = setTimeout(() => void poll(), 0);

@@ -26,6 +26,7 @@ test('calls add up, sizes are those of the most current replica, and a group wit
       { database: 'shop', key: 'long', ...place, bytes: 10, callsPerSecond: 4, runMsPerSecond: 200 },
       { database: 'blog', key: 'often', ...place, bytes: 500, callsPerSecond: 0, runMsPerSecond: 0 },
     ],
+    hotTenants: [{ database: 'shop', key: 'long', group: 1, of: 'time', share: 200 / 201 }],
     missingGroups: [2],
   });
 });

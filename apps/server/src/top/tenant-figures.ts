@@ -7,8 +7,15 @@ import {
   type NodeAnswer,
 } from '@flotilla/client/internal';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
-import { withoutRemoved } from '@flotilla/node/internal/health';
-import type { TopTenantReport, TopTenantsQuestion } from '@flotilla/protocol/internal';
+import { reportsOf, tenantTotals, withoutRemoved } from '@flotilla/node/internal/health';
+import {
+  TOP_TENANTS_INTERVAL_MS_MAX,
+  TOP_TENANTS_MAX,
+  type TopTenantReport,
+  type TopTenantsQuestion,
+} from '@flotilla/protocol/internal';
+import { SHORT_WAIT_MS } from '../cli/connection.js';
+import { type HotTenant, hotTenants } from './hot-tenants.js';
 
 const SORT_FIELDS = { calls: 'callsPerSecond', time: 'runMsPerSecond', bytes: 'bytes' } as const;
 
@@ -22,6 +29,8 @@ export interface TenantFigure extends Pick<TopTenantReport, 'database' | 'key' |
 
 export interface TenantFigures {
   readonly tenants: readonly TenantFigure[];
+  /** Also those beyond the limit. */
+  readonly hotTenants: readonly HotTenant[];
   readonly missing: readonly { readonly server: string; readonly reason: string }[];
   /** The groups of which no replica has answered. */
   readonly missingGroups: readonly number[];
@@ -56,6 +65,23 @@ export async function tenantFigures(
   return { ...rankTenants(groupsOf(statuses), reports, question), missing };
 }
 
+/** The tenants that are called during an interval, for commands that can do without them. Never rejects. */
+export async function calledTenants(
+  admin: FlotillaClient['admin'],
+  statuses: readonly NodeAnswer[],
+  intervalMs: number,
+): Promise<Pick<TenantFigures, 'tenants' | 'hotTenants'>> {
+  const none = { tenants: [], hotTenants: [] };
+  if (tenantTotals(reportsOf(statuses)) === undefined) return none;
+  const question: TopTenantsQuestion = {
+    sort: 'time',
+    limit: TOP_TENANTS_MAX,
+    intervalMs: Math.min(intervalMs, TOP_TENANTS_INTERVAL_MS_MAX),
+    onlyCalled: true,
+  };
+  return await tenantFigures(admin, statuses, question, SHORT_WAIT_MS).catch(() => none);
+}
+
 /** Adds up the calls of all members, and takes sizes from the most current replica. @param reports By member */
 export function rankTenants(
   groups: readonly GroupSummary[],
@@ -85,6 +111,7 @@ export function rankTenants(
   const field = SORT_FIELDS[sort];
   return {
     tenants: tenants.sort((a, b) => (b[field] ?? 0) - (a[field] ?? 0) || b.bytes - a.bytes).slice(0, limit),
+    hotTenants: hotTenants(tenants, groups),
     missingGroups: groups
       .filter(({ group, vshardCount }) => vshardCount > 0 && sources.get(group)?.node === undefined)
       .map(({ group }) => group),

@@ -8,6 +8,8 @@ import {
   idOf,
   nodeNames,
   reportsOf,
+  splitsUnderWay,
+  type SplitUnderWay,
   tenantTotals,
 } from '@flotilla/node/internal/health';
 import { METADATA_GROUP } from '@flotilla/routing';
@@ -75,7 +77,7 @@ export interface TopFigures {
   readonly nodes: readonly TopNode[];
   readonly groups: readonly TopGroup[];
   readonly moves: readonly MoveReport[];
-  readonly splits: NonNullable<NodeReport['splits']>;
+  readonly splits: readonly SplitUnderWay[];
   readonly health: ClusterHealth;
 }
 
@@ -118,7 +120,7 @@ export function topFigures(before: TopSample, now: TopSample): TopFigures {
     nodes,
     groups,
     moves: movesOf(answers),
-    splits: newestReport(answers)?.splits ?? [],
+    splits: splitsUnderWay(reportsOf(answers)),
     health: clusterHealth(answers),
   };
 }

@@ -1,4 +1,4 @@
-import { failures } from '@flotilla/node/internal/health';
+import { failures, splitStepText } from '@flotilla/node/internal/health';
 import { toned } from '../output/print.js';
 import { type Cell, NO_LEADER, sizeCell, table } from '../output/table.js';
 import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
@@ -8,8 +8,14 @@ const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'MEMORY'];
 /**
  * The figures for people, in at most `rows` lines. Groups come last and the troubled and the busiest first, so quiet
  * ones are cut.
+ *
+ * @param advice Printable lines, which follow the summary
  */
-export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INFINITY): readonly string[] {
+export function topLines(
+  figures: TopFigures,
+  rows: number = Number.POSITIVE_INFINITY,
+  advice: readonly string[] = [],
+): readonly string[] {
   const { nodes, groups, moves, splits } = figures;
   const moveRows = moves.map(({ group, from, to, phase }) => [
     `group ${group}`,
@@ -17,14 +23,16 @@ export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INF
     to.join(' ') || '-',
     phase,
   ]);
-  for (const { group, child } of splits) moveRows.push([`group ${group}`, '-', `group ${child}`, 'splitting']);
+  for (const split of splits)
+    moveRows.push([`group ${split.group}`, '-', `group ${split.child}`, `splitting: ${splitStepText(split)}`]);
   const reasons = failures(figures.health)
     .slice(0, Math.floor(rows / 4))
     .map((text) => toned(text, 'bad'));
   const hasFiles = groups.some(({ fileBytes }) => fileBytes !== 0);
   const loadTitles = hasFiles ? [...LOAD_TITLES, 'FILES'] : LOAD_TITLES;
+  // Advice comes in pairs of lines, and gets a quarter of a screen.
   const parts = [
-    [summary(figures), ...reasons, ''].join('\n'),
+    [summary(figures), ...reasons, ...advice.slice(0, 2 * Math.floor(rows / 8)), ''].join('\n'),
     table(
       ['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...loadTitles],
       nodes.map((node) => nodeRow(node, hasFiles)),

@@ -164,6 +164,8 @@ export interface StoreReport {
   readonly bytes: number;
   /** The size of the files of its tenants. Missing on a server without databases. */
   readonly fileBytes?: number;
+  /** The number of its tenants, in all databases. Missing on a server without databases. */
+  readonly tenants?: number;
   readonly watchers: number;
 }
 

@@ -1,5 +1,5 @@
 import { oneOf, TEXT } from '@flotilla/errors/internal';
-import { checked, GROUPS_AT_MOMENT, ID, optional, upTo } from './admin-fields.js';
+import { checked, FLAG, GROUPS_AT_MOMENT, ID, optional, upTo } from './admin-fields.js';
 import type { Operation } from './admin-row.js';
 import type { PointAnswer } from './admin-reports.js';
 import type { Moment } from './moment.js';
@@ -23,6 +23,7 @@ export class ToolOperations {
       limit: upTo(TOP_TENANTS_MAX),
       intervalMs: upTo(TOP_TENANTS_INTERVAL_MS_MAX),
       database: optional(checked<string>(TEXT)),
+      onlyCalled: optional(FLAG),
     },
     result: [{ database: 'text', group: 'number', bytes: 'number', calls: 'number', runMs: 'number' }],
   };

@@ -12,6 +12,8 @@ export interface TopTenantsQuestion {
   readonly intervalMs: number;
   /** All by default. */
   readonly database?: string | undefined;
+  /** Leaves idle tenants out, so the node need not read the records of all. */
+  readonly onlyCalled?: boolean | undefined;
 }
 
 /** A tenant at one node. */

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { copyFileSync, globSync, readFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { canMakeRootReadOnly, until } from '@flotilla/fleet';
+import { checkTenantKey, vshardOfTenant } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
 import { PATIENT, tenantMembers } from './tenant-members.js';
 import { NO_KEY } from '../src/index.js';
@@ -232,6 +233,28 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     { key: 'second', result: 5_000 },
   ]);
   expect(await tenants.of('second').add('next')).toBe(5_001);
+});
+
+test('an operator isolates a tenant with the others of its vShard, repeats that, and chooses its member', async () => {
+  const { start, connect, output, flotilla, healthy } = await tenantMembers(3, 3, { numGroups: 1 });
+  await Promise.all([0, 1, 2].map((place) => start(place)));
+  await healthy();
+  const { tenants } = await connect();
+  const vshardOf = (key: string): number => vshardOfTenant(checkTenantKey(key));
+  const sharer = Array.from({ length: 20_000 }, (_, at) => `s${at}`).find((key) => vshardOf(key) === vshardOf('hot'))!;
+  const keys = ['hot', sharer, 'other'];
+  await Promise.all(keys.map((key) => tenants.of(key, PATIENT).add(key)));
+  const json = async (words: string) => JSON.parse(await output(`tenant ${words} --json`));
+
+  const first = await json('isolate hot');
+  expect(first).toMatchObject({ key: 'hot', vshard: vshardOf('hot'), group: 2, otherTenants: 1 });
+  expect(await json('isolate hot')).toMatchObject({ group: 2, otherTenants: 1 });
+  const node = (first.node % 3) + 1;
+  expect(await json(`isolate hot --to ${node}`)).toMatchObject({ group: 2, node });
+  for (const key of keys) expect(await tenants.of(key, PATIENT).names()).toEqual([key]);
+  expect(await Promise.all(keys.map(async (key) => (await json(`show ${key}`)).group))).toEqual([2, 2, 1]);
+  const refused = await Promise.all(['tenant isolate none', 'tenant isolate other --to 9'].map(flotilla));
+  expect(refused.map(({ code }) => code)).toEqual([3, 3]);
 });
 
 test('an operator finds a timer that a full tenant holds up, and drops it', async () => {

@@ -189,8 +189,7 @@ function storeReports({ groups, watches }: AdminServices): StoreReport[] {
     if (stats === undefined) continue;
     const { revision, compactRevision, keys, historyVersions, bytes } = stats;
     const report = { group, revision, compactRevision, keys, historyVersions, bytes, watchers: watches.count(group) };
-    const fileBytes = groups.files?.fileUsage?.bytesOf(group);
-    reports.push(fileBytes === undefined ? report : { ...report, fileBytes });
+    reports.push({ ...report, ...groups.files?.fileUsage?.totalsOf(group) });
   }
   return reports;
 }

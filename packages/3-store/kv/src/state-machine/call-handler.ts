@@ -223,8 +223,8 @@ export interface FileHandler extends Handler {
 
 /** What operators ask about the tenants of a node's replicas. */
 export interface FileUsage {
-  /** The size of the files of a group's tenants. */
-  bytesOf(group: number): number;
+  /** The number of a group's tenants, and the size of their files. */
+  totalsOf(group: number): { readonly tenants: number; readonly fileBytes: number };
   bytesByVshard(group: number, signal: AbortSignal): Promise<ReadonlyMap<number, number>>;
   /** @throws {FlotillaError} Overloaded */
   topTenants(question: TopTenantsQuestion, signal: AbortSignal): Promise<readonly TopTenantReport[]>;

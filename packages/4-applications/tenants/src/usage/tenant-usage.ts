@@ -1,3 +1,4 @@
+import { sum } from '@flotilla/bytes/internal';
 import { overloaded } from '@flotilla/errors/internal';
 import type { FileUsage } from '@flotilla/kv/internal/endpoint';
 import { TOP_TENANTS_MAX, type TopTenantReport, type TopTenantsQuestion } from '@flotilla/protocol/internal';
@@ -28,8 +29,10 @@ export class TenantUsage implements FileUsage {
     for (const each of this.#measurements) if ((each.database ?? database) === database) each.counts.add(key, runMs);
   }
 
-  bytesOf(group: number): number {
-    return (this.#member.replicas.find(group)?.directory.pages ?? 0) * PAGE_BYTES;
+  totalsOf(group: number): { readonly tenants: number; readonly fileBytes: number } {
+    const directory = this.#member.replicas.find(group)?.directory;
+    const tenants = sum(directory?.databases.map((database) => directory.countBelow(database, Infinity)) ?? []);
+    return { tenants, fileBytes: (directory?.pages ?? 0) * PAGE_BYTES };
   }
 
   async bytesByVshard(group: number, signal: AbortSignal): Promise<ReadonlyMap<number, number>> {
@@ -47,7 +50,7 @@ export class TenantUsage implements FileUsage {
     const counts = await this.#measure(question, signal);
     // More than the limit, since the caller adds up the calls of all members.
     const busiest = counts.busiest().slice(0, TOP_TENANTS_MAX);
-    const needsSizes = question.sort === 'bytes' || busiest.length < question.limit;
+    const needsSizes = question.onlyCalled !== true && (question.sort === 'bytes' || busiest.length < question.limit);
     const largest = needsSizes ? await this.#largest(question, signal) : [];
     return [...new Set([...busiest, ...largest])].map((key) => {
       const group = groupOf(node, key);

@@ -11,7 +11,7 @@ import type { ServedDatabase } from './served-database.js';
 /** A call that runs for longer is reported (ms). */
 const SLOW_MS = 10_000;
 const REPORTED_MAX = 20;
-/** A larger group takes long to move or to heal, and cannot be split. */
+/** A larger group takes long to move or to heal. */
 const ADVISED_GROUP_BYTES = 10 * 2 ** 30;
 
 export function registerMetrics(tenants: MemberTenants): void {

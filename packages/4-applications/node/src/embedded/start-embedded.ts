@@ -51,7 +51,7 @@ const GUARDED: GuardedOptions = {
   allowedHosts: 'accept any host name beyond loopback',
   visitorQuotaBytes: 'let holders of tokens use the whole quota',
 };
-/** The default. Such a cluster does not split its groups, and each further group costs processor time. */
+/** The default. Each further group costs processor time. */
 const GROUPS_WITH_DATABASES = 16;
 /** These are checked where they are read. */
 const OTHER_NAMES = ['backups', 'listenPages', 'spiffeMembers', 'spiffeAdmins', 'spiffeClients', 'spiffeReaders'];

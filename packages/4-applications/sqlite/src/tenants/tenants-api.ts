@@ -70,7 +70,7 @@ export interface DefinedDatabase<Commands, Queries> extends Machine<object, Comm
 /** Options for `replicateSqlite`: those of `serve`, and the code of the databases. */
 export interface TenantsOptions<Commands extends SqlFunctions, Queries extends SqlFunctions>
   extends Omit<ServeOptions, 'storage' | 'folder'>, DatabaseDefinition<Commands, Queries> {
-  /** How many groups the tenants are spread over. It never changes, so take 16, unless one would get over 10 GiB. */
+  /** How many groups the tenants are spread over at the first start, such as 16. Splits add more. */
   readonly numGroups: number;
   /** The data folder. It must be on a local disk that has hard links. */
   readonly folder: string;

@@ -70,7 +70,7 @@ export interface ClusterNodeConfig {
   readonly founders?: number;
   /**
    * Data groups of a cluster that this node founds (default 8). Groups are numbered from 1; group 0 is the metadata
-   * group. With databases, the default is 16, and the number stays, since such a cluster does not split its groups.
+   * group. With databases, the default is 16. Splits add more later.
    */
   readonly numGroups?: number;
   /** Voters of each data group of a cluster that this node founds (default 3). */
@@ -173,7 +173,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     'servers that must be running before a cluster is founded; a single seed needs it, as an address or as one name for all servers',
     { min: 1, max: 64 },
   ),
-  numGroups: integer('data groups, fixed at bootstrap', { min: 1, max: GROUPS_MAX, default: 8 }),
+  numGroups: integer('data groups at bootstrap; splits add more', { min: 1, max: GROUPS_MAX, default: 8 }),
   replicationFactor: integer('voters of each data group', { min: 1, max: 9, default: 3 }),
   voter: boolean('false: never votes, holds copies of `learnerGroups` only', true),
   learnerGroups: integers('data groups that a node with voter=false copies', { min: 1, max: GROUPS_MAX }),

@@ -175,8 +175,8 @@ export interface StateMachine {
   /**
    * Deletes a bounded part of the data of one vShard, and returns whether more is left. It is called between batches,
    * for a vShard that belongs to another group. The last checkpoint has all data of that vShard, and no replay needs
-   * it, so it may leave the disk at once. Optional: with it, the groups of a machine on disk can be split. All data must
-   * then belong to vShards, and a command may read and change only its own.
+   * it, so it may leave the disk at once. Optional: with it, the groups of a machine on disk can be split. All data
+   * must then belong to vShards, and a command may read and change only its own.
    */
   dropVshard?(vshard: number): boolean | PromiseLike<boolean>;
   /** @internal `apply` never changes the bytes of a command, so it needs no copies. */

@@ -5,7 +5,7 @@ import { tenantOfStoredKey, vshardOfTenant } from '@flotilla/tenants/internal';
 import { COPY, type CopyEntry, copyPrefix, rangePrefix } from '../format/entries.js';
 import type { IndexEntries } from '../store/index-entries.js';
 
-/** Lists each copy under the group that has its tenant at a moment. Call it before any group of that moment is copied. */
+/** Lists each copy under the group that has its tenant at a moment. Call it before any of its groups is copied. */
 export function followSplits(entries: IndexEntries, { groups, vshards }: MomentSource['layout']): void {
   const known = entries.keysByPrefix('rc');
   // Tenants leave only for new groups, and those get their first range after this step.

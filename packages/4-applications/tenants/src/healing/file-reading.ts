@@ -7,8 +7,7 @@ import { changedPagesOf } from '../format/page-changes.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
 import { damagedTenant } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
-import { checkOpen } from '../replica/replicas.js';
-import type { TenantReplica } from '../replica/tenant-replica.js';
+import { checkOpen, type TenantReplica } from '../replica/tenant-replica.js';
 
 export const STEP_PAGES = 128;
 

@@ -9,7 +9,7 @@ import { COPY_QUESTION, COPY_STEP, type CopyQuestion, type CopyStep } from '../f
 import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import { GIVE_UP_MS, stepsOfCopy } from '../admin/copy-steps.js';
-import { checkOpen } from '../replica/replicas.js';
+import { checkOpen } from '../replica/tenant-replica.js';
 import type { AppliedWrite, TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import { privateCopyOf } from './private-copy.js';

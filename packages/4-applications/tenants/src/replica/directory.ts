@@ -67,7 +67,9 @@ export class Directory {
 
   /** A tenant that has left would seem to be missing. @throws {FlotillaError} WrongOwner */
   checkOwns(key: string): void {
-    if (this.hasLeft(key)) throw this.#keys.store.splits.refusal(vshardOfTenant(key));
+    const { splits } = this.#keys.store;
+    const refusal = splits.isEmpty ? undefined : splits.refusal(vshardOfTenant(key));
+    if (refusal !== undefined) throw refusal;
   }
 
   /** Call it after the fork of the store. */

@@ -5,12 +5,11 @@ import {
   servicesOf,
   type SessionLayer,
 } from '@flotilla/cluster/internal';
-import { notReady } from '@flotilla/errors/internal';
 import { groupNotFound } from '@flotilla/kv/internal/endpoint';
 import type { SessionCommand } from '@flotilla/wire';
 import { SnapshotBases } from './snapshot-bases.js';
 import type { TenantMachine } from './tenant-machine.js';
-import type { TenantReplica } from './tenant-replica.js';
+import { checkOpen, replicaClosed, type TenantReplica } from './tenant-replica.js';
 
 interface Machines {
   readonly tenants: TenantMachine;
@@ -70,13 +69,4 @@ export class Replicas {
     replica.isCaughtUp = true;
     return replica;
   }
-}
-
-/** @throws {FlotillaError} NotReady */
-export function checkOpen({ isOpen, group }: TenantReplica): void {
-  if (!isOpen) throw replicaClosed(group);
-}
-
-function replicaClosed(group: number): Error {
-  return notReady(`the replica of group ${group} on this member is closed, or is getting a snapshot`);
 }

@@ -1,4 +1,4 @@
-import { invariant } from '@flotilla/errors';
+import { invariant, notReady } from '@flotilla/errors/internal';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
@@ -122,7 +122,7 @@ export class TenantReplica {
     }
   }
 
-  /** Brings the files of the vShards that are about to leave to the state of their records. No entry changes them again. */
+  /** Brings the files of the leaving vShards to the state of their records. No entry changes them again. */
   freeze(vshards: readonly number[]): void {
     const leaving = new Set(vshards);
     for (const { key } of this.large.all) {
@@ -198,4 +198,13 @@ export class TenantReplica {
     if (this.isOpen) this.#released(this.files.folder);
     this.isOpen = false;
   }
+}
+
+/** @throws {FlotillaError} NotReady */
+export function checkOpen({ isOpen, group }: TenantReplica): void {
+  if (!isOpen) throw replicaClosed(group);
+}
+
+export function replicaClosed(group: number): Error {
+  return notReady(`the replica of group ${group} on this member is closed, or is getting a snapshot`);
 }

@@ -8,8 +8,7 @@ import type { PageWrite } from '../files/write-pages.js';
 import { changedPagesOf } from '../format/page-changes.js';
 import { PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { type TenantRecord, vshardOfTenant } from '../format/tenant-record.js';
-import { checkOpen } from '../replica/replicas.js';
-import type { TenantReplica } from '../replica/tenant-replica.js';
+import { checkOpen, type TenantReplica } from '../replica/tenant-replica.js';
 import { foldersOfVshards, tenantsInFolder } from './files-of-vshards.js';
 
 /** The pages of one step. Opening the files of a tenant counts as a few. */

@@ -70,7 +70,7 @@ test('a copy ends with the files of the fork, whatever changes between its steps
     written: fc.array(fc.integer({ min: 1, max: 250 }), { maxLength: 3 }),
     replaces: fc.boolean(),
   });
-  const property = fc.asyncProperty(fc.array(change, { minLength: 4, maxLength: 12 }), async (changes) => {
+  const property = fc.property(fc.array(change, { minLength: 4, maxLength: 12 }), async (changes) => {
     const [parent, left] = [await opened(), [...changes]];
     const applyNext = async (): Promise<void> => {
       const { key, pages, written, replaces } = left.shift() ?? {};

@@ -10,8 +10,7 @@ import {
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { vshardOfTenant } from '../format/tenant-record.js';
-import { checkOpen } from '../replica/replicas.js';
-import type { TenantReplica } from '../replica/tenant-replica.js';
+import { checkOpen, type TenantReplica } from '../replica/tenant-replica.js';
 import { leftFoldersOf } from './files-of-vshards.js';
 import { type AdoptFork, TenantCopy } from './tenant-copy.js';
 

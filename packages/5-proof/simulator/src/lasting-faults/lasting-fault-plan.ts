@@ -38,7 +38,7 @@ const KINDS = [
   'flaky-replica',
   'stopped-group',
 ] as const;
-/** A machine on disk is not split, and stores a snapshot only while it sends it. */
+/** This run's machine on disk is not split, and stores a snapshot only while it sends it. */
 const KINDS_IN_MEMORY = ['damaged-snapshots', 'stopped-large-group', 'stopped-in-split'] as const;
 
 export interface LastingFault {

@@ -112,7 +112,7 @@ export interface ClusterNodeConfig {
   readonly rebalanceImbalancePercent?: number;
   /** A node counts as hot only above this many requests per second (default 100). */
   readonly rebalanceRequestsPerSecond?: number;
-  /** The rebalancer splits a group whose data, in memory or on disk, is larger than this (default 256 MiB); 0: never. */
+  /** The rebalancer splits a group that is larger than this (default: 256 MiB in memory, 2 GiB on disk); 0: never. */
   readonly splitBytes?: number;
   /**
    * The rebalancer splits a group with more requests than this, if that relieves its leader (default 2,000); 0: never.
@@ -217,7 +217,9 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     min: 0,
     default: 100,
   }),
-  splitBytes: integer('split a group whose data is larger than this; 0: never', { min: 0, default: 268_435_456 }),
+  splitBytes: integer('split a group that is larger than this (default: 256 MiB in memory, 2 GiB on disk); 0: never', {
+    min: 0,
+  }),
   splitRequestsPerSecond: integer('split a group with more requests than this, if that relieves its leader; 0: never', {
     min: 0,
     default: 2_000,
@@ -266,12 +268,13 @@ export const FOUNDING_OPTIONS: GuardedOptions = {
 
 /** A validated configuration with all defaults filled in, except those of `limits`. */
 export interface CheckedClusterConfig extends Required<
-  Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'founders' | 'joinRetry' | 'compaction'>
+  Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'founders' | 'splitBytes' | 'joinRetry' | 'compaction'>
 > {
   readonly nodeId: number | undefined;
   readonly nodeName: string | undefined;
   readonly advertise: readonly string[] | undefined;
   readonly founders?: number | undefined;
+  readonly splitBytes?: number | undefined;
   readonly joinRetry: JoinRetryConfig;
   readonly compaction: CompactionConfig;
 }

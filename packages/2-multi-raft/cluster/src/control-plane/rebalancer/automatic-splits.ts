@@ -17,8 +17,10 @@ export class AutomaticSplits {
 
   async begin(split: PlannedSplit): Promise<void> {
     const metadata = this.#metadata;
-    const propose = (): Promise<unknown> => metadata.propose(splitEntry(split.group, split));
-    if (split.needsCopies !== true) return void (await propose());
+    const propose = async (): Promise<void> => {
+      await metadata.propose(splitEntry(split.group, split));
+    };
+    if (split.needsCopies !== true) return await propose();
     this.isPreparing = true;
     const isWanted = (): boolean => metadata.acting && !metadata.state.movesPaused;
     // The preparation reports its failure, and a later sweep tries again.

@@ -91,11 +91,10 @@ export function totalsOn(loads: readonly NodeLoad[], node: number, group: number
   return loads.find((load) => load.node === node)?.groups.find((totals) => totals.group === group);
 }
 
-/** The size of a node's replica that counts for a split, in memory or on disk; 0 if it is unknown. */
-export function splitBytesOn(loads: readonly NodeLoad[], node: number, group: number): number {
+/** The size of the folder of a node's replica, if that can be split; otherwise 0. */
+export function splitDiskBytesOn(loads: readonly NodeLoad[], node: number, group: number): number {
   const load = loads.find((each) => each.node === node);
-  const onDisk = load?.splitsOnDisk === true ? (load.fileBytes?.get(group) ?? 0) : 0;
-  return Math.max(onDisk, totalsOn(loads, node, group)?.bytes ?? 0);
+  return load?.splitsOnDisk === true ? (load.fileBytes?.get(group) ?? 0) : 0;
 }
 
 const LABEL_BYTES_MAX = 256;

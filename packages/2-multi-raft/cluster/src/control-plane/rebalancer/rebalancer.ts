@@ -21,6 +21,8 @@ import { VshardSizes } from './vshard-sizes.js';
 
 /** This much data fits any server, so a joining one need not be asked for its memory first (bytes). */
 const NEGLIGIBLE_BYTES = 65_536;
+/** The sizes above which a group is split by default. Each group costs processor time, and a disk holds far more. */
+const SPLIT_BYTES = { inMemory: 268_435_456, onDisk: 2_147_483_648 } as const;
 /** A node that is short of memory asks for another sweep when it has filled this much more of a quota. */
 const FILL_STEP = 0.02;
 
@@ -72,7 +74,8 @@ export class Rebalancer {
       kickDelayMs: 2 * config.electionTimeoutMs,
       joinDelayMs: 6 * config.electionTimeoutMs,
       replaceDeadAfterMs: config.replaceDeadAfterMs,
-      splitBytes: config.splitBytes,
+      splitBytes: config.splitBytes ?? SPLIT_BYTES.inMemory,
+      splitDiskBytes: config.splitBytes ?? SPLIT_BYTES.onDisk,
       splitRequestsPerSecond: config.splitRequestsPerSecond,
       leaderPreference: config.leaderPreference,
       swept: (report) => this.#swept(report),

@@ -17,11 +17,13 @@ import { evenCut, presentShares, weightOf } from './keyspace-cut.js';
 import type { KeyspaceSurvey } from './keyspace-survey.js';
 import type { GroupRates } from './load-rates.js';
 import { factsOf, inputOfLoads, withShare } from './node-facts.js';
-import { type GroupTotals, type NodeLoad, splitBytesOn, totalsOn } from './node-load.js';
+import { type GroupTotals, type NodeLoad, splitDiskBytesOn, totalsOn } from './node-load.js';
 
 /** When groups are split automatically; 0 turns a rule off. */
 export interface SplitThresholds {
   readonly splitBytes: number;
+  /** The same for data on disk (default 0). */
+  readonly splitDiskBytes?: number;
   readonly splitRequestsPerSecond: number;
   /** A group is not split by load if this leaves it one possible leader (default: none). */
   readonly leaderPreference?: readonly string[];
@@ -74,8 +76,9 @@ export async function planSplit(findings: SplitFindings): Promise<PlannedSplit |
     const replicas = voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
     if (cooling.has(group) || leaderless?.has(group) === true || !isAtRest(state, group) || !canSplit) continue;
-    const bytes = Math.min(...voters.map((node) => splitBytesOn(loads, node, group)));
-    const split = await splitOf(findings, group, bytes);
+    const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
+    const diskBytes = Math.min(...voters.map((node) => splitDiskBytesOn(loads, node, group)));
+    const split = await splitOf(findings, group, bytes, diskBytes);
     if (split !== undefined) return needsCopies(loads, group, split) ? { ...split, needsCopies: true } : split;
   }
   return undefined;
@@ -95,11 +98,17 @@ export function runningReplica(loads: readonly NodeLoad[], node: number, group: 
 }
 
 /** Size comes before load, and vShards before keyspaces. */
-async function splitOf(findings: SplitFindings, group: number, bytes: number): Promise<PlannedSplit | undefined> {
+async function splitOf(
+  findings: SplitFindings,
+  group: number,
+  bytes: number,
+  diskBytes: number,
+): Promise<PlannedSplit | undefined> {
   const owned = vshardsOfGroup(findings.state.routing, group);
   const hasVshards = owned.length >= 2;
   return (
     (hasVshards ? await splitBySize(findings, group, owned, bytes) : undefined) ??
+    (hasVshards ? await splitByDiskSize(findings, group, owned, diskBytes) : undefined) ??
     (await keyspacesBySize(findings, group, owned, bytes)) ??
     (hasVshards ? splitByLoad(findings, group, owned) : undefined) ??
     (await keyspacesByLoad(findings, group, owned))
@@ -152,15 +161,30 @@ async function splitBySize(
   const { splitBytes, sizesOf } = findings;
   if (splitBytes === 0 || bytes <= splitBytes) return undefined;
   const sizes = await sizesOf(group, bytes);
-  // A folder may be much larger than its data.
-  if (findings.loads.some(({ splitsOnDisk }) => splitsOnDisk === true) && weightOfAll(owned, sizes ?? []) <= splitBytes)
-    return undefined;
   const vshards = leaving(owned, sizes ?? [], splitBytes);
   const helps =
     sizes === undefined
       ? !lastSplitMovedNothing(findings, group)
       : weightOfAll(vshards, sizes) >= RELIEF_MIN * splitBytes;
   return helps ? { group, vshards, reason: 'size' } : undefined;
+}
+
+async function splitByDiskSize(
+  findings: SplitFindings,
+  group: number,
+  owned: readonly number[],
+  folderBytes: number,
+): Promise<PlannedSplit | undefined> {
+  const { splitDiskBytes: splitBytes = 0, sizesOf } = findings;
+  if (splitBytes === 0 || folderBytes <= splitBytes) return undefined;
+  // A folder may be much larger than its data.
+  const sizes = (await sizesOf(group, folderBytes)) ?? [];
+  return await splitBySize(
+    { ...findings, splitBytes, sizesOf: async () => sizes },
+    group,
+    owned,
+    weightOfAll(owned, sizes),
+  );
 }
 
 /** Whether the other half of the group's last split is nearly empty. Used if sizes by vShard are unknown. */

@@ -317,6 +317,7 @@ export class Sweeper {
       keyspaces: this.#options.keyspaces,
       requests: this.#requests.rates,
       splitBytes,
+      splitDiskBytes: this.#options.splitDiskBytes ?? 0,
       splitRequestsPerSecond,
       leaderPreference,
       sizesOf: (group, bytes) => this.#sizesOf(group, bytes, loads),

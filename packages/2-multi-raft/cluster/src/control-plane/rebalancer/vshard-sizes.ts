@@ -4,7 +4,7 @@ import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { SplitContext } from '../split/disk-forks.js';
 import { SnapshotSizes } from './snapshot-sizes.js';
-import { type NodeLoad, splitBytesOn } from './node-load.js';
+import { type NodeLoad, splitDiskBytesOn, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. */
 export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
@@ -28,7 +28,8 @@ export class VshardSizes {
   /** Asks the node with the largest replica. Undefined: no node can tell. */
   async of(group: number, loads: readonly NodeLoad[]): Promise<readonly number[] | undefined> {
     const { peers } = this.#context;
-    const bytesOn = (node: number): number => splitBytesOn(loads, node, group);
+    const bytesOn = (node: number): number =>
+      Math.max(totalsOn(loads, node, group)?.bytes ?? 0, splitDiskBytesOn(loads, node, group));
     const [node] = loads
       .map((load) => load.node)
       .filter((each) => bytesOn(each) > 0 && peers.isReachable(each))

@@ -1,6 +1,6 @@
 // How a node learns how far the voters of a parent on disk have copied the leaving data.
 import { flag, list, oneOf, struct, varint } from '@flotilla/bytes/internal';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { PendingSplit } from '../metadata/metadata-state.js';
@@ -22,7 +22,7 @@ export type CopyState = 'copying' | 'ready' | 'founded';
 /** What the voters of a parent have answered. */
 export interface Poll {
   readonly states: readonly CopyState[];
-  readonly errors: readonly unknown[];
+  readonly errors: readonly FlotillaError[];
   readonly hasAnsweringMajority: boolean;
   readonly hasCopiedMajority: boolean;
 }
@@ -64,7 +64,7 @@ export class CopyRequests {
     const states = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
     return {
       states,
-      errors: answers.flatMap((answer): unknown[] => (answer.status === 'rejected' ? [answer.reason] : [])),
+      errors: answers.flatMap((answer) => (answer.status === 'rejected' ? [toFlotillaError(answer.reason)] : [])),
       hasAnsweringMajority: 2 * states.length > voters.length,
       hasCopiedMajority: 2 * states.filter((state) => state !== 'copying').length > voters.length,
     };

@@ -30,7 +30,7 @@ export interface CopyTarget {
   open(): Promise<StateMachine>;
   /** Lets that machine store what it has so far. */
   checkpoint(): Promise<void>;
-  /** Calls `use` right after a checkpoint of the parent, before its next command. No other begins until it has ended. */
+  /** Calls `use` right after a checkpoint of the parent, before its next command. The next checkpoint waits for it. */
   afterCheckpointOfParent(use: () => Promise<void>): Promise<void>;
   /** Lets other work run. Call it after each step, and before a write that follows any other wait. */
   pause(): Promise<void>;

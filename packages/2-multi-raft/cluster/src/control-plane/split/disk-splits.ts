@@ -129,7 +129,7 @@ export class DiskSplits implements DiskSteps {
     let patientUntilMs = Infinity;
     await this.#whileLeading(split, async (forks) => {
       const poll = await this.#requests.poll(split);
-      if (!poll.hasCopiedMajority && poll.errors.length > 0) throw poll.errors[0];
+      if (!poll.hasCopiedMajority && poll.errors[0] !== undefined) throw poll.errors[0];
       if (!poll.hasCopiedMajority) return false;
       patientUntilMs = Math.min(patientUntilMs, runtime.now() + STRAGGLERS_MS);
       return runtime.now() > patientUntilMs || (!poll.states.includes('copying') && !forks.isBusy(split));

@@ -52,7 +52,7 @@ export class SplitPreparation {
         split = { parent, child: nextChild(view.state), vshards };
         const { states, errors, hasAnsweringMajority } = await this.#requests.poll(split);
         if (!isWanted()) throw aborted('the split was given up before it began', { outcome: 'definite' });
-        const lasting = errors.find((error) => isFlotillaError(error) && LASTING.includes(error.code));
+        const lasting = errors.find(({ code }) => LASTING.includes(code));
         if (lasting !== undefined) throw lasting;
         if (errors.length === 0 && hasAnsweringMajority) {
           workedAtMs = runtime.now();

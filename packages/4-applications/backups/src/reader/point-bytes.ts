@@ -1,11 +1,11 @@
 import { BackupWriter, readStoredPairs } from '@flotilla/protocol/internal';
 import { encodeRecord, PAGE_BYTES } from '@flotilla/tenants/internal';
+import { damagedObject } from '../format/backup-errors.js';
 import {
   chunkSize,
   COPY,
   copyPrefix,
   isCopyOf,
-  type PageChunk,
   rangePrefix,
   SEGMENT,
   segmentKey,
@@ -96,12 +96,14 @@ function mayHaveKeysOf(prefixes: readonly string[], first: string, end: string |
 }
 
 function* chunksOf(
-  { entries }: ChunkSource,
+  { series, entries }: ChunkSource,
   tenants: readonly ListedTenant[],
 ): Generator<WantedChunk, void, undefined> {
   for (const { stored, record } of tenants) {
     for (const segment of segmentsOf(record.pages)) {
-      const chunks = entries.get(segmentKey(stored, segment.number), SEGMENT) as readonly PageChunk[];
+      const chunks = entries.get(segmentKey(stored, segment.number), SEGMENT);
+      if (chunks === undefined)
+        throw damagedObject(series.place.store.name, series.path, 'an index lacks pages of a tenant');
       for (const [place, { chunk }] of chunks.entries()) yield { chunk, size: chunkSize(segment, place) };
     }
   }

@@ -19,9 +19,9 @@ export const PLAIN_TOOLS: BackupTools = {
 /** All in virtual ms, and so short that one run has several series, packs, partial indexes and prunings. */
 const SETTINGS = {
   everyMs: 1_000,
-  retention: { seriesMs: 4_000, keepMs: 2_000 },
   limits: { packBytes: 65_536, partialBytes: 524_288, partialMs: 2_000 },
 };
+const RETENTION = { seriesMs: 4_000, keepMs: 2_000 };
 const [LIFE_MS_MAX, CONNECT_MS, WRONG_CLOCK_MS] = [12_000, 60_000, [0, 0, -3_600_000, 3_600_000]];
 
 export interface WriterParts {
@@ -30,13 +30,15 @@ export interface WriterParts {
   readonly storeOf: (sender: Runtime) => ObjectStore;
   readonly ownPages: OwnPages;
   readonly hasFaults: () => boolean;
+  /** How long a series lasts, in virtual ms. Default: a few points. */
+  readonly seriesMs: number | undefined;
   /** Hears of a failed run that no fault explains. */
   readonly failed: (error: unknown) => void;
 }
 
 /** Runs one writer after the other until the abort. While there are faults, each crashes or stops after some time. */
 export async function runWriters(name: string, parts: WriterParts, end: AbortSignal): Promise<void> {
-  const { cluster, prng, ownPages, hasFaults } = parts;
+  const { cluster, prng, ownPages, hasFaults, seriesMs = RETENTION.seriesMs } = parts;
   const { world, network, endpoints } = cluster;
   const clock = world.createRuntime();
   while (!end.aborted) {
@@ -52,7 +54,7 @@ export async function runWriters(name: string, parts: WriterParts, end: AbortSig
     const transports = [network.transport(name, { runtime: own })];
     const client = await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs: CONNECT_MS });
     const backups = new AutomaticBackups(
-      { ...SETTINGS, place: { store: parts.storeOf(own), tools: PLAIN_TOOLS } },
+      { ...SETTINGS, retention: { ...RETENTION, seriesMs }, place: { store: parts.storeOf(own), tools: PLAIN_TOOLS } },
       {
         member: async () => ({ client, nodeId: 0 }),
         ownPages,

@@ -25,6 +25,7 @@ export interface StoredPoint {
 export class StoredPoints {
   readonly #context: WorkloadContext;
   readonly #runtime: Runtime;
+  readonly #seriesMs: number | undefined;
   readonly #content: StoreContent = new Map();
   /** The store just after an index has come, or after anything was deleted. */
   readonly #states: { readonly content: StoreContent; readonly added: string | undefined }[] = [];
@@ -34,7 +35,9 @@ export class StoredPoints {
   #failure: unknown;
   #queueStart = 0;
 
-  constructor(context: WorkloadContext) {
+  /** @param seriesMs See `WriterParts` */
+  constructor(context: WorkloadContext, seriesMs?: number) {
+    this.#seriesMs = seriesMs;
     this.#context = context;
     this.#runtime = context.cluster.world.createRuntime();
   }
@@ -58,6 +61,7 @@ export class StoredPoints {
           cluster,
           prng: prng.fork(name),
           hasFaults,
+          seriesMs: this.#seriesMs,
           storeOf: (sender) =>
             storeOn(this.#content, runtime, faultyCarrier({ store: runtime, sender, prng, hasFaults }), changed),
           ownPages: async (_group, { key }) => (isDamaged() && key.endsWith('ada') ? { kind: 'damaged' } : undefined),

@@ -11,6 +11,8 @@ import type { Subject, WorkloadContext } from './subject.js';
 
 /** Members that the faults restart get later releases. */
 const [DEPLOYS, STARTS_PER_DEPLOY] = [2, 6];
+/** A new series copies everything. Only a long one has points that build on those before a split (virtual ms). */
+const LONG_SERIES_MS = 86_400_000;
 
 /** Keys, a lock, a typed machine and two databases in one cluster, with backups and deploys. It needs Node or Deno. */
 export function databaseSubject(): Promise<Subject> {
@@ -24,7 +26,10 @@ export function automaticBackupSubject(): Promise<Subject> {
 
 /** The same while the groups of the accounts are split again and again. */
 export async function splitBackupSubject(): Promise<Subject> {
-  return withFrequentSplits(await automaticBackupSubject(), ACCOUNT_VSHARDS);
+  return withFrequentSplits(
+    await mixedBankWith((context) => new StoredPoints(context, LONG_SERIES_MS)),
+    ACCOUNT_VSHARDS,
+  );
 }
 
 async function mixedBankWith(pointsOf: (context: WorkloadContext) => StoredPoints | undefined): Promise<Subject> {

@@ -34,12 +34,12 @@ export const BACKUP_SCENARIOS: Scenarios = {
     workload: { clients: 1, pauseMs: 200 },
     play: () => Promise.resolve(),
   },
-  // The same, while the subject's operator splits the groups of the tenants.
+  // The same, while the subject's operator splits the groups. Most tenants do not change between two points.
   'points-across-splits': {
     subject: splitBackupSubject,
-    faultsMs: 24_000,
-    config: { numGroups: 2, compaction: { entries: 200 } },
-    workload: { clients: 1, pauseMs: 200 },
+    faultsMs: 40_000,
+    config: { numGroups: 1, compaction: { entries: 200 } },
+    workload: { clients: 1, pauseMs: 800 },
     play: () => Promise.resolve(),
   },
 };

@@ -4,7 +4,7 @@ import { FlotillaClient } from '@flotilla/client';
 import { type ClusterNode, type PinnedSnapshot, SessionStateMachine } from '@flotilla/cluster';
 import { startKvNode } from '@flotilla/kv/endpoint';
 import { vshardOfKey } from '@flotilla/routing';
-import { delay } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { uniformDelay } from '@flotilla/transport/memory';
 import { DiskMachine, MachineDisk } from '../../../2-multi-raft/cluster/test/world/disk-machine.js';
 import { RecordingMachine } from '../../../2-multi-raft/cluster/test/world/recording-machine.js';
@@ -33,7 +33,16 @@ class ForkingMachine extends RecordingMachine {
 }
 
 class SplittingDiskMachine extends DiskMachine {
-  dropVshard(vshard: number): boolean {
+  readonly #runtime: Runtime;
+
+  constructor(disk: MachineDisk, runtime: Runtime) {
+    super(disk);
+    this.#runtime = runtime;
+  }
+
+  /** It is slow enough for a backup to meet it. */
+  async dropVshard(vshard: number): Promise<boolean> {
+    await delay(this.#runtime, 10);
     this.state.applied = this.state.applied.filter(({ text }) => Number.parseInt(text, 10) !== vshard);
     return false;
   }
@@ -62,7 +71,7 @@ export class Member extends TestNode {
       transports: [transport],
       storage: Object.defineProperty(storage, 'machineFolders', { value: this.machineDisk }),
       stateMachine: () =>
-        new SessionStateMachine(isOnDisk ? new SplittingDiskMachine(this.machineDisk) : new ForkingMachine()),
+        new SessionStateMachine(isOnDisk ? new SplittingDiskMachine(this.machineDisk, runtime) : new ForkingMachine()),
       metadataStateMachine: () => machines.newRecordMachine(),
       adminOnly: true,
     });

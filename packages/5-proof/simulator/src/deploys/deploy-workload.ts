@@ -149,7 +149,9 @@ export class DeployWorkload implements Workload {
         const running = history.slice(oldest);
         // Above three members, a function that changes beside a migration may be refused whatever its arguments are.
         const versionsOfAdd = new Set(running.map(({ features }) => features.filter(changesAdd).join()));
-        const mayBeRefused = name === 'add' && versionsOfAdd.size > 1 && this.#context.cluster.endpoints.length > 3;
+        // Members may have joined since the start.
+        const { endpoints, nodes } = this.#context.cluster;
+        const mayBeRefused = name === 'add' && versionsOfAdd.size > 1 && Math.max(endpoints.length, nodes.size) > 3;
         if (!mayBeRefused && running.every(({ features }) => uses.every((each) => features.includes(each))))
           violated('old-code-serves', `${what}, which all members can run, was refused: ${error.message}`);
         if (hadReplica && this.#hasReplica(member, key))

@@ -3,7 +3,6 @@ import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
 import { vshardOfTenant } from '../format/tenant-record.js';
-import { foldersOfVshards } from '../split/files-of-vshards.js';
 import type { Directory } from './directory.js';
 import { KeptFiles } from './kept-files.js';
 import type { LargeChanges } from './large-changes.js';
@@ -130,7 +129,6 @@ export class TenantReplica {
       while (this.#finish(key));
       this.large.end(key);
     }
-    for (const { path } of foldersOfVshards(this.files, (vshard) => leaving.has(vshard))) this.#released(`${path}/`);
   }
 
   #note({ key, base, record, keptPages }: Change, index: number): void {
@@ -178,6 +176,12 @@ export class TenantReplica {
   /** The file of a tenant has gone, or another has taken its name. */
   release(key: string): void {
     this.#released(this.files.pathsOf(key).file);
+  }
+
+  /** The files in a folder are about to go. */
+  releaseFolder(path: string): void {
+    checkOpen(this);
+    this.#released(`${path}/`);
   }
 
   watch(key: string, watcher: FileWatcher): Disposable {

@@ -10,7 +10,7 @@ import {
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { vshardOfTenant } from '../format/tenant-record.js';
-import { checkOpen, type TenantReplica } from '../replica/tenant-replica.js';
+import type { TenantReplica } from '../replica/tenant-replica.js';
 import { leftFoldersOf } from './files-of-vshards.js';
 import { type AdoptFork, TenantCopy } from './tenant-copy.js';
 
@@ -74,7 +74,8 @@ export class TenantForks implements DiskForks {
     // A replay from an earlier checkpoint would need the files.
     await deletion.checkpoint();
     for (const { path } of folders) {
-      await deletion.step(() => checkOpen(replica));
+      // Closing all connections at the fork would hold up the calls of the tenants that stay.
+      await deletion.step(() => replica.releaseFolder(path));
       await replica.files.disk.removeFolder(path);
     }
     await replica.files.disk.sync([replica.files.folder]);

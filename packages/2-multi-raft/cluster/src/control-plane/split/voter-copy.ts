@@ -14,6 +14,8 @@ import { type ChildCopy, type CopyTarget, type DiskForks, NO_STATE, type SplitCo
 
 /** The pause between two passes of a copy that has caught up (ms). */
 const FOLLOW_MS = 20;
+/** A copy has caught up once a pass takes less than this (ms). */
+const SHORT_PASS_MS = 100;
 
 /** Holds a folder until the child's own machine opens it. */
 const NO_MACHINE = {
@@ -44,6 +46,7 @@ export class VoterCopy implements CopyTarget {
   readonly #following: Promise<void>;
   readonly #forked = new AbortController();
   #endStep: StepEnd | undefined;
+  #isFirstPass = true;
   #hasFolder = false;
   #isListed = false;
 
@@ -66,10 +69,16 @@ export class VoterCopy implements CopyTarget {
 
   async #follow(forks: DiskForks): Promise<void> {
     await this.#checkSpace(forks.bytesToCopy(this.split));
+    const { runtime } = this.#context;
+    let lastMs = Infinity;
     do {
+      const begunAtMs = runtime.now();
       await this.#copy.catchUp();
-      this.isReady = true;
-      await Promise.allSettled([delay(this.#context.runtime, FOLLOW_MS, this.#forked.signal)]);
+      // Calls will wait for one more pass. Under a load that the copy cannot outrun, passes get no shorter.
+      const passMs = runtime.now() - begunAtMs;
+      this.isReady ||= passMs < SHORT_PASS_MS || passMs > lastMs;
+      [lastMs, this.#isFirstPass] = [passMs, false];
+      await Promise.allSettled([delay(runtime, FOLLOW_MS, this.#forked.signal)]);
       this.#check();
     } while (!this.isFounding);
   }
@@ -186,7 +195,7 @@ export class VoterCopy implements CopyTarget {
   async pause(): Promise<void> {
     const { runtime, firstSnapshots } = this.#context;
     await (this.#endStep?.() ?? turn(runtime));
-    this.#endStep = this.isReady || this.isFounding ? undefined : firstSnapshots.pace.begin();
+    this.#endStep = this.#isFirstPass && !this.isFounding ? firstSnapshots.pace.begin() : undefined;
     this.#check();
   }
 }

@@ -71,7 +71,10 @@ export const PARTS = {
       subject('machine-deploys', '1..20', 60_000),
     ]),
     program('engine-seeds', () => ['async-disk', 'async-memory'].map((name) => subject(name, '1..20', 40_000))),
-    program('split-seeds', () => ['engine-splits', 'tenant-splits'].map((name) => subject(name, '1..20', 40_000))),
+    program('split-seeds', () => [
+      ...['engine-splits', 'tenant-splits'].map((name) => subject(name, '1..20', 40_000)),
+      subject('backup-splits', '1..4', 40_000),
+    ]),
     program('slow-links', () => [proof('simulate', '--slow-links', '--seeds', '1..40')]),
     program('lasting-faults', () => [proof('simulate', '--lasting-faults', '--seeds', '1..10')]),
     program('planted-bugs', () => [proof('planted-bugs')]),

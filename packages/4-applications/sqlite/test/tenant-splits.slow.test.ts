@@ -26,6 +26,19 @@ test('a followed query and an idempotency key carry on in the child, and erase r
   expect(files.filter((path) => readFileSync(path).includes('a secret'))).toEqual([]);
 });
 
+test('a query over all tenants that meets splits yields each once', async () => {
+  const { members } = await tenantCluster(1, { numGroups: 1 });
+  const [member, keys, listed] = [members[0]!, Array.from({ length: 120 }, (_, at) => `t${at}`), [] as unknown[]];
+  await Promise.all(keys.map((key) => member.of(key, PATIENT).add('note')));
+  const splits = [];
+  for await (const { key, result } of member.list({ query: 'count', ...PATIENT })) {
+    if (listed.push([key, result]) === 10) splits.push(member.node.split(1).then(() => member.node.split(2)));
+    if (listed.length === 80) await Promise.all(splits);
+  }
+  expect(listed).toHaveLength(keys.length);
+  expect(listed).toEqual(expect.arrayContaining(keys.map((key) => [key, 1])));
+});
+
 test('a walk of migrations that meets a split leaves no tenant out', async () => {
   const { members, start } = await tenantCluster(1, { numGroups: 1 });
   const keys = Array.from({ length: 200 }, (_, at) => `t${at}`);

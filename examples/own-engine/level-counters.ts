@@ -11,6 +11,7 @@ import {
 } from 'flotilla';
 
 const NAME_BYTES_MAX = 1_024;
+const VSHARDS = 1_024;
 /** Counters in one chunk of a snapshot, and in one step of a deletion. */
 const PAGE_SIZE = 1_000;
 
@@ -112,6 +113,14 @@ export class LevelCounters implements StateMachine {
     const keys = listed.flatMap((key) => [key, countsIn(this.#prefix) + key.slice(list.length)]);
     await this.#db.batch(keys.map((key) => ({ type: 'del', key })));
     return listed.length === PAGE_SIZE;
+  }
+
+  // With this one too, a group that has grown too large is split by itself. The size of its names is a fair estimate.
+  async *vshardSizes(): AsyncGenerator<Map<number, number>> {
+    for (let vshard = 0; vshard < VSHARDS; vshard++) {
+      const list = namesIn(this.#prefix, vshard);
+      yield new Map([[vshard, 2 * (await this.#db.approximateSize(list, endOf(list)))]]);
+    }
   }
 
   async close(): Promise<void> {

@@ -8,9 +8,17 @@ import { DiskMachine, machineDisks } from './world/disk-machine.js';
 
 /** Each command is its own key. */
 class SplittingMachine extends DiskMachine {
-  dropVshard(vshard: number): boolean {
+  /** Runs before each deletion of a command, and may delay or fail it. */
+  dropping: () => unknown = () => undefined;
+
+  async dropVshard(vshard: number): Promise<boolean> {
     const at = this.state.applied.findIndex(({ text }) => vshardOfKey(text) === vshard);
+    if (at >= 0) await this.dropping();
     return at >= 0 && this.state.applied.splice(at, 1).length > 0;
+  }
+
+  async *vshardSizes(): AsyncGenerator<Map<number, number>> {
+    for (const text of this.state.texts) yield new Map([[vshardOfKey(text), 40]]);
   }
 }
 
@@ -18,7 +26,13 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 const [STAYING, LEAVING] = [KEYS.slice(0, 3), KEYS.slice(3)];
 const vshards = LEAVING.map((key) => vshardOfKey(key));
 
-async function started(config: Partial<ClusterNodeConfig> = {}, names = ['a', 'b', 'c']) {
+const reportOf = ({ node }: ClusterWorldNode) => node.internals().requireMember().control.splits.diskReport();
+
+async function started(
+  config: Partial<ClusterNodeConfig> = {},
+  names = ['a', 'b', 'c'],
+  engine = (_group: number): object => ({}),
+) {
   const disk = machineDisks();
   const space = { freeBytes: 2 ** 30, folderBytes: 1_000 };
   const world = new ClusterWorld({
@@ -30,7 +44,7 @@ async function started(config: Partial<ClusterNodeConfig> = {}, names = ['a', 'b
           groupBytes: new Map([...disk(name).folders.keys()].map((group) => [group, space.folderBytes])),
         }),
       }),
-      stateMachine: () => new SessionStateMachine(new SplittingMachine(disk(name))),
+      stateMachine: (group) => new SessionStateMachine(Object.assign(new SplittingMachine(disk(name)), engine(group))),
     }),
   });
   const nodes = await world.startCluster(...names);
@@ -88,13 +102,15 @@ test('a start removes the copy that a crash has interrupted', async () => {
   expect([await disk('a').list(), disk('a').kept]).toEqual([[1], []]);
 });
 
-test('a split that lacks disk space does not begin, and the node says why', async () => {
+test('a split that lacks disk space does not begin, and the node says why until one does', async () => {
   const { world, nodes, space } = await started();
   space.freeBytes = 1_000;
-  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({ code: 'StorageFull' });
+  await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({ code: 'InvalidArgument' });
   expect(nodes[0]!.node.routing().groups.size).toBe(2);
-  const refusals = nodes.flatMap(({ node }) => node.internals().requireMember().control.splits.diskReport().refusals);
-  expect(refusals).toMatchObject([{ group: 1, error: { code: 'StorageFull' } }]);
+  expect(reportOf(nodes[0]!).refusals).toMatchObject([{ group: 1, error: { code: 'StorageFull' } }]);
+  space.freeBytes = 2 ** 30;
+  await world.settle(nodes[1]!.node.split(1));
+  expect(reportOf(nodes[0]!).refusals).toEqual([]);
 });
 
 test('a split waits for the cluster level from which all members can replay it', async () => {
@@ -153,4 +169,62 @@ test('a group is split by itself while its data is too large, whatever its folde
   const settled = groups();
   await world.virtual.advance(60_000);
   expect([settled > 2, groups()]).toEqual([true, settled]);
+});
+
+test('an engine without vshardSizes is not split by the size of its folder, which may never shrink', async () => {
+  const config = { numGroups: 2, splitBytes: 10, rebalanceIntervalMs: 1_000 };
+  const { world, nodes } = await started(config, undefined, () => ({ vshardSizes: undefined }));
+  await world.virtual.advance(30_000);
+  expect(nodes[0]!.node.routing().groups.size).toBe(3);
+});
+
+test('the parent deletes nothing while its snapshot is read for the next split', async () => {
+  const [first, drops] = [Promise.withResolvers<void>(), { count: 0 }];
+  const dropping = () => (drops.count++, first.promise);
+  const { world, nodes, disk } = await started({}, ['a'], (group) => (group === 1 ? { dropping } : {}));
+  await world.settle(nodes[0]!.node.split(1, { vshards }));
+  await world.until(() => drops.count === 1);
+  const read = Promise.withResolvers<void>();
+  disk('a').before = (step) => step === 'read' && read.promise;
+  const next = nodes[0]!.node.split(1, { vshards: [vshardOfKey('a')] });
+  await world.virtual.advance(500);
+  first.resolve();
+  await world.virtual.advance(3_000);
+  expect(drops.count).toBe(1);
+  read.resolve();
+  await world.settle(next);
+});
+
+test('a deletion that fails is reported, and is tried again', async () => {
+  const engine = { isBroken: true };
+  const dropping = () => {
+    if (engine.isBroken) throw new Error('a bug');
+  };
+  const { world, nodes, textsOf } = await started({}, ['a'], (group) => (group === 1 ? { dropping } : {}));
+  await world.settle(nodes[0]!.node.split(1, { vshards }));
+  await world.virtual.advance(5_000);
+  expect(reportOf(nodes[0]!).failedDeletions).toMatchObject([{ group: 1 }]);
+  expect(nodes[0]!.eventsNamed('split.deferred')).toHaveLength(1);
+  engine.isBroken = false;
+  await world.virtual.advance(30_000);
+  expect([reportOf(nodes[0]!).failedDeletions, textsOf(nodes[0]!, 1)]).toEqual([[], STAYING]);
+});
+
+test('a copy whose engine hangs holds up no later split', async () => {
+  const engine = { hangs: true };
+  const dropping = () => engine.hangs && new Promise(() => undefined);
+  const { world, nodes } = await started({}, ['a'], () => ({ dropping }));
+  const stop = new AbortController();
+  const first = nodes[0]!.node.split(1, { vshards, signal: stop.signal }).catch(() => undefined);
+  await world.virtual.advance(1_000);
+  stop.abort();
+  await world.settle(first);
+  engine.hangs = false;
+  await expect(world.settle(nodes[0]!.node.split(1, { vshards }))).resolves.toMatchObject({ child: 2 });
+});
+
+test('splits that are asked for at the same time wait for each other', async () => {
+  const { world, nodes } = await started({ numGroups: 3 });
+  const results = await world.settle(Promise.all(nodes.map(({ node }, at) => node.split(at + 1))));
+  expect(results.map(({ child }) => child).toSorted((one, other) => one - other)).toEqual([4, 5, 6]);
 });

@@ -105,9 +105,9 @@ export interface StateMachine {
   /**
    * Measures the state by vShard, in short steps; commands are applied between them. Each step gives bytes by vShard,
    * and the steps add up. Optional: with it, a large group is split by size, and not if one vShard holds it all. A step
-   * may come while an `apply` awaits, and so may one of `prepareFork`.
+   * may come while an `apply` awaits, and so may one of `prepareFork`. A machine on disk needs it to be split by size.
    */
-  vshardSizes?(): Iterable<ReadonlyMap<number, number>>;
+  vshardSizes?(): Iterable<ReadonlyMap<number, number>> | AsyncIterable<ReadonlyMap<number, number>>;
   /** Like `vshardSizes`, by named keyspace. Only the key-value store has it: a `fork` may then take keyspaces. */
   keyspaceSizes?(): Iterable<ReadonlyMap<number, number>>;
   /** Pins the state as of the last applied command; streaming happens later. */
@@ -174,9 +174,9 @@ export interface StateMachine {
   close?(): Promise<void>;
   /**
    * Deletes a bounded part of the data of one vShard, and returns whether more is left. It is called between batches,
-   * for a vShard that belongs to another group. The last checkpoint has all data of that vShard, and no replay needs
-   * it, so it may leave the disk at once. Optional: with it, the groups of a machine on disk can be split. All data
-   * must then belong to vShards, and a command may read and change only its own.
+   * while no snapshot is pinned, for a vShard that belongs to another group. The last checkpoint has all its data, and
+   * no replay needs that, so it may leave the disk at once. Optional: with it, the groups of a machine on disk can be
+   * split. All data must then belong to vShards, and a command may read and change only its own.
    */
   dropVshard?(vshard: number): boolean | PromiseLike<boolean>;
   /** @internal `apply` never changes the bytes of a command, so it needs no copies. */

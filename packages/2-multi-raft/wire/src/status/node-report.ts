@@ -178,4 +178,6 @@ export interface NodeReport {
   readonly splitRefusals?:
     | readonly { readonly group: number; readonly code: string; readonly reason: string }[]
     | undefined;
+  /** Its replicas that fail to delete the data that a split has moved. */
+  readonly splitLeftovers?: NodeReport['splitRefusals'];
 }

@@ -41,6 +41,8 @@ export const ADVICE: Readonly<Record<ProblemKind, string>> = {
   move_stalled: 'The move goes on by itself once its obstacle is gone. "flotilla status" names the obstacle.',
   no_space_for_replicas: 'The replicas are placed by themselves once there is space.',
   split_refused: 'The group serves as before. Mend the cause. If a command has asked for the split, repeat it.',
+  split_leftovers:
+    'Mend the cause. The deletion is tried again by itself. Backups of an engine wait until it has ended.',
   moves_paused: 'Resume the moves as soon as the reason for the pause has passed.',
   removal_blocked: 'The removal goes on by itself once its obstacle is gone. "flotilla members keep" cancels it.',
   quota_low: 'Delete data, add servers, or raise the quota before writes are refused.',

@@ -34,6 +34,7 @@ export const SEVERITIES = {
   move_stalled: 'warning',
   no_space_for_replicas: 'warning',
   split_refused: 'warning',
+  split_leftovers: 'warning',
   moves_paused: 'warning',
   removal_blocked: 'warning',
   quota_low: 'warning',

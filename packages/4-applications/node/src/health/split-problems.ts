@@ -7,8 +7,24 @@ const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
     'The group serves as before. Each voter needs space for a copy of the data that leaves: free or add disk space, or add servers.',
 };
 
-/** Why splits did not begin: one problem for each group, unless another attempt has begun since. */
 export function splitProblems(reports: readonly NodeReport[]): readonly Problem[] {
+  return [...refusedSplits(reports), ...failedDeletions(reports)];
+}
+
+function failedDeletions(reports: readonly NodeReport[]): readonly Problem[] {
+  const all = reports.flatMap(({ id, splitLeftovers = [] }) => splitLeftovers.map((each) => ({ ...each, id })));
+  return Array.from(
+    Map.groupBy(all, ({ group }) => group),
+    ([group, failures]) => {
+      const { code, reason } = failures[0] as (typeof all)[number];
+      const message = `group ${group} cannot delete the data that a split has moved (${code}): ${reason}`;
+      return problem('split_leftovers', message, { groups: [group], nodes: failures.map(({ id }) => id) });
+    },
+  );
+}
+
+/** Why splits did not begin: one problem for each group, unless another attempt has begun since. */
+function refusedSplits(reports: readonly NodeReport[]): readonly Problem[] {
   const begun = new Set(reports.flatMap(({ splits = [] }) => splits).map(({ group }) => group));
   const refusals = new Map(reports.flatMap(({ splitRefusals = [] }) => splitRefusals).map((one) => [one.group, one]));
   return [...refusals.values()]

@@ -44,3 +44,8 @@ test('a split that lacks disk space has advice of its own', () => {
     { advice: expect.toSatisfy((advice) => advice !== ADVICE.split_refused) },
   ]);
 });
+
+test('the replicas of a group that cannot delete what has left it are one problem', () => {
+  const failure = { splitLeftovers: [{ group: 1, code: 'Internal', reason: 'x' }] };
+  expect(healthOf(failure, failure).problems).toMatchObject([{ kind: 'split_leftovers', groups: [1], nodes: [1, 2] }]);
+});

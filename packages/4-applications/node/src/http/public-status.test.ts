@@ -34,6 +34,7 @@ const REPORT = {
   peers: [{ id: 2, name: '', addresses: [], state: 'active', connected: false, error: SECRET }],
   stuckReplicas: [{ group: 1, node: 2, forMs: 1, error: SECRET, retryInMs: null }],
   stalledMoves: [{ group: 1, forMs: 1, reason: SECRET }],
+  splitLeftovers: [{ group: 1, code: 'Internal', reason: SECRET }],
   splitRefusals: [{ group: 1, code: 'StorageFull', reason: SECRET }],
   backups: {
     keyId: SECRET,

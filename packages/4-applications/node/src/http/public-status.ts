@@ -125,6 +125,7 @@ const REPORT: Permitted<OwnReport> = {
   splits: { group: true, child: true },
   splitCopies: { group: true, child: true, step: true, copiedBytes: true, totalBytes: true },
   splitRefusals: { group: true, code: true, reason: withheld },
+  splitLeftovers: { group: true, code: true, reason: withheld },
   stuckReplicas: { group: true, node: true, forMs: true, retryInMs: true, error: withheld },
   probations: { node: true, reason: true, endsInMs: true },
   blockedRemovals: { node: true, reason: true },

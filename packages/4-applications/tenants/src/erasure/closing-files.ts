@@ -11,7 +11,7 @@ const CLOSING_MS = { most: 30_000, pause: 20 };
 
 /**
  * The WAL of an open tenant has no name, and keeps the rows that its commands have deleted. Resolves to the replicas
- * that still have such files, the pages that a backup needs, or the frozen files of a split.
+ * that still have such files, the pages that a backup needs, or the copies of a split.
  */
 export async function closeFiles(
   { node, runtime, replicas }: TenantMember,
@@ -21,7 +21,9 @@ export async function closeFiles(
   const begun = runtime.now();
   const earlier = (): string[] => databases.flatMap((each) => each.runningSince(begun)).map(({ key }) => key);
   const splitting = (): TenantReplica[] =>
-    replicas.all().filter(({ files, directory }) => leftFoldersOf(files, directory.store.splits).length > 0);
+    replicas
+      .all()
+      .filter(({ files, directory }) => files.isWatched || leftFoldersOf(files, directory.store.splits).length > 0);
   const isClosing = (): boolean =>
     earlier().length + splitting().length > 0 || databases.some(({ runner }) => runner.isReleasing === true);
   for (const { runner } of databases) runner.release('');
@@ -33,7 +35,7 @@ export async function closeFiles(
   const keeping = replicas.all().filter(({ kept }) => !kept.isEmpty);
   return [
     ...running,
-    ...splitting().map(({ group }) => ({ group, reason: 'it still has the files of tenants that a split has moved' })),
+    ...splitting().map(({ group }) => ({ group, reason: 'a split still has second copies of its tenants' })),
     ...keeping.map(({ group }) => ({ group, reason: 'a running backup needs earlier pages of its tenants' })),
   ];
 }

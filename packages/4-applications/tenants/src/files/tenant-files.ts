@@ -30,6 +30,11 @@ export class TenantFiles {
     return pathsOf(this.folder, key);
   }
 
+  /** Whether a split is copying some of them. */
+  get isWatched(): boolean {
+    return this.#watchers.size > 0;
+  }
+
   watch(watcher: FilesWatcher): Disposable {
     this.#watchers.add(watcher);
     return { [Symbol.dispose]: () => void this.#watchers.delete(watcher) };

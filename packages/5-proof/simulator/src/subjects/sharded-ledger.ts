@@ -1,5 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes/internal';
-import type { Command } from '@flotilla/cluster';
+import type { Command, PinnedSnapshot } from '@flotilla/cluster';
+import { invariant } from '@flotilla/errors';
 import { vshardOfKey } from '@flotilla/routing';
 import { DiskLedger } from './disk-ledger.js';
 
@@ -8,6 +9,13 @@ const DROPPED_LINES = 3;
 
 /** A ledger on disk that can be split. Each vShard numbers its own lines. */
 export class ShardedLedger extends DiskLedger {
+  #pins = 0;
+
+  override snapshot(): PinnedSnapshot {
+    this.#pins++;
+    return { ...super.snapshot(), release: () => void this.#pins-- };
+  }
+
   override apply(commands: readonly Command[]): readonly Uint8Array[] {
     this.checkIdle('apply');
     return commands.map(({ data }) => {
@@ -21,6 +29,7 @@ export class ShardedLedger extends DiskLedger {
 
   dropVshard(vshard: number): boolean {
     this.checkIdle('dropVshard');
+    invariant(this.#pins === 0, 'dropVshard was called while a snapshot is pinned');
     const own = this.lines.filter((line) => vshardOfLine(line) === vshard);
     const dropped = new Set(own.slice(-DROPPED_LINES));
     if (own.length > 0) this.lines = this.lines.filter((line) => !dropped.has(line));

@@ -1,5 +1,5 @@
 import { sum } from '@flotilla/bytes/internal';
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { aborted, invalidArgument, notReady, reasonOf, shutdown, toFlotillaError } from '@flotilla/errors/internal';
 import { groupOfVshard, METADATA_GROUP, type RoutingTable, type Split, VSHARD_COUNT } from '@flotilla/routing';
 import { leavingHalf, planMigration, vshardCounts, vshardsOfGroup } from '@flotilla/routing/internal';
@@ -102,11 +102,19 @@ export class ManualMoves {
     checkSplit(view.state, group, leaving);
     const loads = await this.#options.loads.read();
     this.#checkVoters(group, loads);
-    if (needsCopies(loads, group, leaving))
-      await this.#options.preparation.run(group, leaving.vshards, () => wait.signal?.aborted !== true);
+    if (needsCopies(loads, group, leaving)) await this.#prepare(group, leaving, wait);
     const { node: child, index } = await metadata.propose(splitEntry(group, leaving), wait);
     await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
     return child;
+  }
+
+  async #prepare(group: number, { vshards }: Leaving, { signal }: WaitOptions): Promise<void> {
+    try {
+      await this.#options.preparation.run(group, vshards, () => signal?.aborted !== true);
+    } catch (cause) {
+      // As in memory. A client would take a full disk for that of the node it has asked, and try the others.
+      throw isFlotillaError(cause, 'StorageFull') ? invalidArgument('group', cause.message, { cause }) : cause;
+    }
   }
 
   /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */

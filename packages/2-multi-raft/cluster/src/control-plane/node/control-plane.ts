@@ -3,6 +3,7 @@ import { fittingGroups, METADATA_GROUP } from '@flotilla/routing/internal';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { HeartbeatPayload, HostState } from '../../host/peers/host-liveness.js';
+import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { FirstReplicas, type FirstReplicasOptions } from '../bootstrap/first-replicas.js';
 import { foundingEntry } from '../bootstrap/founding.js';
 import { MetadataGroup } from '../control/metadata-group.js';
@@ -53,6 +54,7 @@ export interface ControlPlaneOptions
     Pick<ThirdVoterWaitOptions, 'isRestart'>,
     Registration {
   readonly replicas: ReplicaKeeper;
+  readonly firstSnapshots: FirstSnapshots;
 }
 
 /**

@@ -10,6 +10,7 @@ import type {
 import type { GroupStatus, RoleName } from '../../host/group/group-status.js';
 import { lifecycleDetail, type LifecyclePhase } from '../events/lifecycle.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import type { SplitFailure } from '../split/disk-forks.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
 
 export type { PeerReport };
@@ -31,7 +32,7 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
   const [metadata, lifecycle] = [node.view.state, node.state];
   const groups = member?.data.groups.statuses() ?? [];
   const reads = new Map(member?.data.groups.loads().map(({ group, readsTotal }) => [group, readsTotal]));
-  const { copies = [], refusals = [] } = member?.control.splits.diskReport() ?? {};
+  const { copies = [], refusals = [], failedDeletions = [] } = member?.control.splits.diskReport() ?? {};
   return {
     id: node.nodeId,
     name: config.nodeName ?? '',
@@ -75,8 +76,13 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     ...member?.control.rebalancer.troubles(),
     splits: metadata.splits.map(({ parent, child }) => ({ group: parent, child })),
     splitCopies: copies,
-    splitRefusals: refusals.map(({ group, error }) => ({ group, code: error.code, reason: reasonOf(error) })),
+    splitRefusals: refusals.map(shownFailure),
+    splitLeftovers: failedDeletions.map(shownFailure),
   };
+}
+
+function shownFailure({ group, error }: SplitFailure): NonNullable<NodeReport['splitRefusals']>[number] {
+  return { group, code: error.code, reason: reasonOf(error) };
 }
 
 /** Why the loop stopped or the disk takes no more data; undefined while both work. */

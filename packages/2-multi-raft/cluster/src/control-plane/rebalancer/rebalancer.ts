@@ -2,7 +2,6 @@ import { sum } from '@flotilla/bytes/internal';
 import { isShortOfMemory, METADATA_GROUP, newcomers, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
@@ -29,7 +28,6 @@ const FILL_STEP = 0.02;
 /** Options for a `Rebalancer`. */
 export interface RebalancerOptions extends OwnLoadOptions, Pick<RebalancerLoopOptions, 'strays' | 'moveErrorOf'> {
   readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
-  readonly firstSnapshots: FirstSnapshots;
   readonly preparation: SplitPreparation;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;

@@ -177,7 +177,7 @@ async function splitByDiskSize(
 ): Promise<PlannedSplit | undefined> {
   const { splitDiskBytes: splitBytes = 0, sizesOf } = findings;
   if (splitBytes === 0 || folderBytes <= splitBytes) return undefined;
-  // A folder may be much larger than its data.
+  // Many engines keep their files as large as they were, so by its folder each half would be split again and again.
   const sizes = (await sizesOf(group, folderBytes)) ?? [];
   return await splitBySize(
     { ...findings, splitBytes, sizesOf: async () => sizes },

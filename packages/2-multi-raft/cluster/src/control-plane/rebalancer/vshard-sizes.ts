@@ -2,8 +2,6 @@ import { list, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { ControlContext } from '../control/control-context.js';
-import type { SplitContext } from '../split/disk-forks.js';
-import { SnapshotSizes } from './snapshot-sizes.js';
 import { type NodeLoad, splitDiskBytesOn, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. */
@@ -17,10 +15,8 @@ export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
 /** Finds out how the bytes of a group are divided among its vShards. That visits every key, so it is asked rarely. */
 export class VshardSizes {
   readonly #context: ControlContext;
-  readonly #snapshots: SnapshotSizes;
 
-  constructor(context: ControlContext & Pick<SplitContext, 'firstSnapshots'>) {
-    this.#snapshots = new SnapshotSizes(context);
+  constructor(context: ControlContext) {
     this.#context = context;
     context.peers.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
   }
@@ -43,24 +39,12 @@ export class VshardSizes {
   async #measure(group: number, signal?: AbortSignal): Promise<readonly number[]> {
     const { runtime, groups } = this.#context;
     let sizes: number[] | undefined;
-    for (const step of groups.stateMachine(group).vshardSizes?.() ?? []) {
+    for await (const step of groups.stateMachine(group).vshardSizes?.() ?? []) {
       sizes ??= Array.from({ length: VSHARD_COUNT }, () => 0);
       for (const [vshard, bytes] of step) sizes[vshard] = (sizes[vshard] ?? 0) + bytes;
       await new Promise<void>((resolve) => runtime.nextTurn(resolve));
       signal?.throwIfAborted();
     }
-    return sizes ?? this.#evenSizes(group);
-  }
-
-  /** An engine on disk that cannot tell is taken to have the same in each of its vShards. */
-  #evenSizes(id: number): readonly number[] {
-    const { groups, view } = this.#context;
-    const group = groups.set.get(id);
-    const isEngine = group !== undefined && group.machine.runningAhead === undefined;
-    const bytes = isEngine ? this.#snapshots.take(group) : undefined;
-    if (bytes === undefined) return [];
-    const { vshards } = view.state.routing;
-    const each = Math.ceil(bytes / vshards.filter((owner) => owner === id).length);
-    return vshards.map((owner) => (owner === id ? each : 0));
+    return sizes ?? [];
   }
 }

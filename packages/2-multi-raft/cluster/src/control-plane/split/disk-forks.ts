@@ -1,5 +1,6 @@
 // A parent on disk keeps the data of the leaving vShards frozen from `fork` until `release`, and each voter copies it
 // into the child's folder. The held fork has only what is in memory: the sessions, and the store of a group of tenants.
+import type { FlotillaError } from '@flotilla/errors';
 import type { Split } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
@@ -50,7 +51,7 @@ export interface Deletion {
   /** The index that the parent has applied. */
   readonly index: number;
   checkpoint(): Promise<unknown>;
-  /** Runs a step between two batches, and lets other work run afterwards. */
+  /** Runs a step between two batches while no snapshot is pinned, and lets other work run afterwards. */
   step<T>(work: () => T | Promise<T>): Promise<T>;
 }
 
@@ -86,11 +87,18 @@ export interface CopyReport {
   readonly totalBytes: number;
 }
 
+/** Why a split did not begin, or why its parent cannot delete what has left. */
+export interface SplitFailure {
+  readonly group: number;
+  readonly error: FlotillaError;
+}
+
 /** What `SplitDriver` needs for groups on disk. */
 export interface DiskSteps {
   copy(wanted: WantedCopy): Promise<CopyState>;
   reconcile(pass: Pass): void;
   copyReports(): CopyReport[];
+  failedDeletions(): SplitFailure[];
   /** Whether this node has a copy for a child that waits for the fork. */
   hasCopy(child: number): boolean;
   /** On the parent's leader: resolves when the fork would make calls wait only briefly. */

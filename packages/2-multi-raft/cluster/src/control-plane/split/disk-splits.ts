@@ -15,8 +15,9 @@ import {
   type CopyReport,
   type DiskSteps,
   type SplitContext,
+  type SplitFailure,
 } from './disk-forks.js';
-import { deletionIn } from './leftover-deletion.js';
+import { LeftoverDeletion } from './leftover-deletion.js';
 import { UNBEGUN_COPIES } from './split-preparation.js';
 import { VoterCopy } from './voter-copy.js';
 
@@ -39,6 +40,7 @@ const UPKEEP_MS = 1_000;
 export class DiskSplits implements DiskSteps {
   readonly #context: SplitContext;
   readonly #requests: CopyRequests;
+  readonly #deletion: LeftoverDeletion;
   /** By child. */
   readonly #copies = new Map<number, VoterCopy>();
   /** Resolves when all copies that were given up have left their folders. */
@@ -46,6 +48,7 @@ export class DiskSplits implements DiskSteps {
 
   constructor(context: SplitContext, requests: CopyRequests) {
     this.#requests = requests;
+    this.#deletion = new LeftoverDeletion(context);
     this.#context = context;
   }
 
@@ -119,6 +122,10 @@ export class DiskSplits implements DiskSteps {
     });
   }
 
+  failedDeletions(): SplitFailure[] {
+    return this.#deletion.failures();
+  }
+
   hasCopy(child: number): boolean {
     const copy = this.#copies.get(child);
     return copy !== undefined && copy.failure === undefined && this.#isBegun(copy.split);
@@ -183,8 +190,8 @@ export class DiskSplits implements DiskSteps {
       if (forks === undefined || childrenOf(view.state.routing, group.id).length === 0) continue;
       // A snapshot may bring leftovers at any time.
       pass.runAt(pass.nowMs + UPKEEP_MS);
-      if (this.#mayDelete(group) && forks.hasLeftovers)
-        pass.attempt(`delete ${group.id}`, UPKEEP_MS, () => forks.deleteLeftovers(deletionIn(this.#context, group)));
+      if (this.#mayDelete(group) && this.#deletion.isDue(group) && forks.hasLeftovers)
+        pass.start(`delete ${group.id}`, () => this.#deletion.run(group, forks));
     }
   }
 

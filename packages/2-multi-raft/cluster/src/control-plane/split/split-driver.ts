@@ -13,9 +13,9 @@ import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js'
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import { type CopyReport, type DiskSteps, diskForksOf, type SplitContext } from './disk-forks.js';
+import { type CopyReport, type DiskSteps, diskForksOf, type SplitContext, type SplitFailure } from './disk-forks.js';
 import { CopyRequests } from './copy-requests.js';
-import { SplitPreparation, type SplitRefusal } from './split-preparation.js';
+import { SplitPreparation } from './split-preparation.js';
 
 /** Options for a `SplitDriver`. */
 export interface SplitDriverOptions extends SplitContext {
@@ -26,7 +26,8 @@ export interface SplitDriverOptions extends SplitContext {
 export interface DiskSplitReport {
   readonly copies: readonly CopyReport[];
   /** Of the splits that this node has prepared. */
-  readonly refusals: readonly SplitRefusal[];
+  readonly refusals: readonly SplitFailure[];
+  readonly failedDeletions: readonly SplitFailure[];
 }
 
 /** One step of a split on this node. Idempotent. */
@@ -67,7 +68,11 @@ export class SplitDriver {
   }
 
   diskReport(): DiskSplitReport {
-    return { copies: this.#disk?.copyReports() ?? [], refusals: this.preparation.refusals() };
+    return {
+      copies: this.#disk?.copyReports() ?? [],
+      refusals: this.preparation.refusals(),
+      failedDeletions: this.#disk?.failedDeletions() ?? [],
+    };
   }
 
   /** Undefined unless this node has a replica of the group, whose data is on disk. */

@@ -1,13 +1,17 @@
 import { aborted, type FlotillaError, isFlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { childrenOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import { nodeStops } from '../../host/errors.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { PendingSplit } from '../metadata/metadata-state.js';
 import { checkSplit, checkSplitsOnDisk, nextChild } from '../metadata/split-changes.js';
 import { type CopyRequests, POLL_MS } from './copy-requests.js';
+import type { SplitFailure } from './disk-forks.js';
 
 /** A preparation is given up if a voter's copy keeps failing, or no majority answers, for this long (ms). */
 const FAILING_MS = 30_000;
+/** The longest pause while the voters copy for another split (ms). */
+const BUSY_MS_MAX = 2_000;
 /** How long the status says why a split did not begin (ms). */
 const REPORTED_MS = 900_000;
 /** The failures of a voter that another attempt would meet again. */
@@ -15,10 +19,11 @@ const LASTING: readonly string[] = ['StorageFull', 'InvalidArgument', 'InvalidCo
 /** Each copy for a split that has not begun expects the same id for its child, so a node makes one at a time. */
 export const UNBEGUN_COPIES = 'copies for splits that have not begun';
 
-/** Why a split did not begin. */
-export interface SplitRefusal {
-  readonly group: number;
+interface Refusal {
   readonly error: FlotillaError;
+  readonly atMs: number;
+  /** How many the group had then. */
+  readonly children: number;
 }
 
 /**
@@ -28,17 +33,23 @@ export interface SplitRefusal {
 export class SplitPreparation {
   readonly #context: ControlContext;
   readonly #requests: CopyRequests;
-  readonly #refusals = new Map<number, { readonly error: FlotillaError; readonly atMs: number }>();
+  readonly #refusals = new Map<number, Refusal>();
 
   constructor(context: ControlContext, requests: CopyRequests) {
     this.#context = context;
     this.#requests = requests;
   }
 
-  /** The recent ones, for groups that have not been split since. */
-  refusals(): SplitRefusal[] {
+  /** The recent ones, for groups that have not been split since, also through another node. */
+  refusals(): SplitFailure[] {
     const sinceMs = this.#context.runtime.now() - REPORTED_MS;
-    return [...this.#refusals].flatMap(([group, { error, atMs }]) => (atMs > sinceMs ? [{ group, error }] : []));
+    return [...this.#refusals].flatMap(([group, { error, atMs, children }]) =>
+      atMs > sinceMs && children === this.#childrenOf(group) ? [{ group, error }] : [],
+    );
+  }
+
+  #childrenOf(group: number): number {
+    return childrenOf(this.#context.view.state.routing, group).length;
   }
 
   /** Resolves when the copies have caught up. The caller then begins the split, or they expire. */
@@ -52,6 +63,13 @@ export class SplitPreparation {
         split = { parent, child: nextChild(view.state), vshards };
         const { states, errors, hasAnsweringMajority } = await this.#requests.poll(split);
         if (!isWanted()) throw aborted('the split was given up before it began', { outcome: 'definite' });
+        if (errors.some(isBusy)) {
+          // Two splits may each have a copy on some of the voters. So both let go, and one comes back first.
+          await this.#requests.poll(split, false);
+          await delay(runtime, runtime.random() * BUSY_MS_MAX, stopping);
+          workedAtMs = runtime.now();
+          continue;
+        }
         const lasting = errors.find(({ code }) => LASTING.includes(code));
         if (lasting !== undefined) throw lasting;
         if (errors.length === 0 && hasAnsweringMajority) {
@@ -61,13 +79,13 @@ export class SplitPreparation {
           throw errors[0] ?? notReady(`group ${parent} cannot be split now: too few of its voters answer`);
         }
       }
-      this.#refusals.delete(parent);
     } catch (thrown) {
       if (stopping.aborted) throw nodeStops();
       if (split !== undefined) await this.#requests.poll(split, false);
       const error = toFlotillaError(thrown);
-      if (isProblem(error)) {
-        this.#refusals.set(parent, { error, atMs: runtime.now() });
+      // A move of the group ends by itself.
+      if (error.code !== 'NotReady' && error.code !== 'Aborted') {
+        this.#refusals.set(parent, { error, atMs: runtime.now(), children: this.#childrenOf(parent) });
         onEvent({ name: 'split.deferred', group: parent, error: error.message });
       }
       throw error;
@@ -75,8 +93,6 @@ export class SplitPreparation {
   }
 }
 
-/** A move of the group, or the copy for another split, ends by itself. */
-function isProblem(error: FlotillaError): boolean {
-  if (isFlotillaError(error, 'Overloaded')) return error.details.resource !== UNBEGUN_COPIES;
-  return error.code !== 'NotReady' && error.code !== 'Aborted';
+function isBusy(error: FlotillaError): boolean {
+  return isFlotillaError(error, 'Overloaded') && error.details.resource === UNBEGUN_COPIES;
 }

@@ -1,6 +1,7 @@
 import { FlotillaError, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { FILL } from '@flotilla/routing/internal';
 import { delay, turn } from '@flotilla/runtime';
+import { atMost } from '../../host/async/waits.js';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
 import type { Group } from '../../host/group/group.js';
 import type { DiskMachine } from '../../host/group/machine-checks.js';
@@ -95,7 +96,7 @@ export class VoterCopy implements CopyTarget {
     if (usage === undefined || this.isFounding || this.totalBytes <= FILL.required * usage.freeBytes) return;
     const message =
       `group ${this.#parent.id} cannot be split: node ${groups.nodeId} needs ${this.totalBytes} bytes for a copy, and its ` +
-      `disk has ${usage.freeBytes} free. Add servers or disk space`;
+      `disk has ${usage.freeBytes} free beside its reserve. Add servers or disk space`;
     throw new FlotillaError('StorageFull', { message, details: {} });
   }
 
@@ -125,11 +126,12 @@ export class VoterCopy implements CopyTarget {
   async end(): Promise<void> {
     this.failure ??= notReady('the copy for the split was given up');
     this.#forked.abort();
-    await this.#following;
-    this.#copy[Symbol.dispose]();
+    // A call of an engine may hang, and later copies wait for this end.
+    await atMost(this.#context.runtime, () => this.#following);
     // The next start removes a folder that stays.
     if (this.#hasFolder && !this.#isListed && !this.#isTaken)
       await Promise.allSettled([this.#context.firstSnapshots.disk.remove(this.split.child)]);
+    this.#copy[Symbol.dispose]();
   }
 
   /** Whether something else uses the folder. Another split may have got the id that this one had expected. */

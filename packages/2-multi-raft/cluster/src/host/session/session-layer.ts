@@ -117,7 +117,7 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
     return this.inner.bytes ?? 0;
   }
 
-  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+  vshardSizes(): ReturnType<NonNullable<StateMachine['vshardSizes']>> {
     return this.inner.vshardSizes?.() ?? [];
   }
 

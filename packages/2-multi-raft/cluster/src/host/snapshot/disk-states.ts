@@ -167,6 +167,11 @@ export class DiskStates {
     }
   }
 
+  /** Runs work while a group's machine has no checkpoint under way, and no pinned snapshot. */
+  betweenCheckpoints<T>(group: number, work: () => Promise<T>): Promise<T> {
+    return this.#turns.run(group, work);
+  }
+
   /** Makes the state of a replica durable that is not running. */
   checkpointAt(group: number, mark: SnapshotMark): Promise<void> {
     return this.#turns.run(group, () => this.#store(group, mark));

@@ -179,5 +179,7 @@ export interface NodeReport {
     | readonly { readonly group: number; readonly code: string; readonly reason: string }[]
     | undefined;
   /** Its replicas that fail to delete the data that a split has moved. */
-  readonly splitLeftovers?: NodeReport['splitRefusals'];
+  readonly splitLeftovers?:
+    | readonly { readonly group: number; readonly code: string; readonly reason: string }[]
+    | undefined;
 }

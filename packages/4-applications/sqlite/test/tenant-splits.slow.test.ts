@@ -1,11 +1,11 @@
 import { globSync, readFileSync, statSync } from 'node:fs';
-import { vshardOfKey } from '@flotilla/routing';
+import { vshardOfTenant } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
 import { NOTES } from './notes-database.js';
 import { tenantCluster } from './tenant-cluster.js';
 
 const PATIENT = { timeoutMs: 100_000 };
-const LEAVES = { vshards: [vshardOfKey('leaving')] };
+const LEAVES = { vshards: [vshardOfTenant('leaving')] };
 
 test('a followed query and an idempotency key carry on in the child, and erase reaches what the parent had', async () => {
   const { members, client, at } = await tenantCluster(3, { numGroups: 1 });

@@ -13,7 +13,7 @@ export class ShardedLedger extends DiskLedger {
 
   override snapshot(): PinnedSnapshot {
     this.#pins++;
-    return { ...super.snapshot(), release: () => void this.#pins-- };
+    return { ...super.snapshot(), release: () => this.#pins-- };
   }
 
   override apply(commands: readonly Command[]): readonly Uint8Array[] {

@@ -29,7 +29,7 @@ export interface Poll {
 
 type Answer = (wanted: WantedCopy) => Promise<CopyState>;
 
-export const COPY_FOR_SPLIT: RequestKind<WantedCopy, CopyState> = {
+const COPY_FOR_SPLIT: RequestKind<WantedCopy, CopyState> = {
   id: RequestId.CopyForSplit,
   name: 'copy for a split',
   question: struct({ parent: varint, child: varint, vshards: list(varint), isWanted: flag }),

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
+import { withChildren } from '../moves/children-of-groups.js';
 import { printResult, warn } from '../output/print.js';
 
 const RELEASE_HELP = 'its id or its name, as flotilla status shows them';
@@ -23,8 +24,8 @@ function holdCommand(): Command {
   return clusterCommand('hold', 'before a deploy: let the next release run only in a few groups')
     .requiredOption('--groups <count>', 'how many groups the canary has', wholeNumber(1))
     .action((options: ConnectionOptions & { readonly groups: number }) =>
-      withClient(options, async ({ releases }) => {
-        const state = await releases.hold({ groups: options.groups });
+      withClient(options, async (client) => {
+        const state = await withWholeCanary(client, await client.releases.hold({ groups: options.groups }));
         printResult(options, state, [
           `the next release is held: it runs only in ${groupList(state.groups)}, and its members stay unready`,
           `"flotilla tenant list --group ${state.groups.join(' ')}" lists the tenants there`,
@@ -52,7 +53,7 @@ function withdrawCommand(): Command {
     .argument('<release>', RELEASE_HELP)
     .action((release: string, options: ConnectionOptions) =>
       withClient(options, async (client) => {
-        const state = await client.releases.withdraw(release);
+        const state = await withWholeCanary(client, await client.releases.withdraw(release));
         const blockedGroups = await warnOfBlockedGroups(client);
         printResult(options, { ...state, blockedGroups }, [
           `the release ${shown(release)} is withdrawn: its members keep voting, but run no calls, also after a restart`,
@@ -68,8 +69,8 @@ function reinstateCommand(): Command {
   return clusterCommand('reinstate', 'undo the withdrawal of a release')
     .argument('<release>', RELEASE_HELP)
     .action((release: string, options: ConnectionOptions) =>
-      withClient(options, async ({ releases }) => {
-        const state = await releases.reinstate(release);
+      withClient(options, async (client) => {
+        const state = await withWholeCanary(client, await client.releases.reinstate(release));
         printResult(options, state, [
           `the release ${shown(release)} is not withdrawn now, so its members may run calls`,
           ...holdLines(state),
@@ -77,6 +78,12 @@ function reinstateCommand(): Command {
         ]);
       }),
     );
+}
+
+/** The groups that were split from the canary belong to it too. */
+async function withWholeCanary({ admin }: FlotillaClient, state: RolloutState): Promise<RolloutState> {
+  if (state.groups.length === 0) return state;
+  return { ...state, groups: withChildren(state.groups, reportsOf(await admin.statuses())) };
 }
 
 async function warnOfBlockedGroups({ admin }: FlotillaClient): Promise<readonly number[]> {

@@ -2,9 +2,10 @@ import { utf8Encode } from '@flotilla/bytes/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { encodeSplitCommand } from '../src/host/split/split-command.js';
 import { type ClusterNodeConfig, SessionStateMachine } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
-import { DiskMachine, machineDisks } from './world/disk-machine.js';
+import { DiskMachine, MachineDisk, machineDisks } from './world/disk-machine.js';
 
 /** Each command is its own key. */
 class SplittingMachine extends DiskMachine {
@@ -227,4 +228,25 @@ test('splits that are asked for at the same time wait for each other', async () 
   const { world, nodes } = await started({ numGroups: 3 });
   const results = await world.settle(Promise.all(nodes.map(({ node }, at) => node.split(at + 1))));
   expect(results.map(({ child }) => child).toSorted((one, other) => one - other)).toEqual([4, 5, 6]);
+});
+
+test('a machine without dropVshard cannot take the held fork for the state of the child', async () => {
+  const parent = new SessionStateMachine(new SplittingMachine(new MachineDisk()));
+  await parent.apply([
+    { index: 1, term: 1, data: encodeSplitCommand({ kind: 'fork', split: { child: 2, vshards: [1] } }) },
+  ]);
+  const child = new SessionStateMachine({
+    apply: () => [],
+    snapshot: () => parent.snapshot(),
+    restore: async () => undefined,
+  });
+  await expect(child.restore(parent.heldFork!.pin().read())).rejects.toMatchObject({ code: 'MalformedFrame' });
+});
+
+test('a stop does not wait for a deletion that hangs', async () => {
+  const dropping = () => new Promise(() => undefined);
+  const { world, nodes } = await started({}, ['a'], (group) => (group === 1 ? { dropping } : {}));
+  await world.settle(nodes[0]!.node.split(1, { vshards }));
+  await world.virtual.advance(3_000);
+  await expect(world.settle(nodes[0]!.node.stop())).resolves.toBeUndefined();
 });

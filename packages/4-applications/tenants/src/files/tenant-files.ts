@@ -71,12 +71,12 @@ export class TenantFiles {
     }
   }
 
-  /** Those that the host has kept of earlier replicas of this group, such as `group-1.kept-1`. */
+  /** Those that the host has kept of earlier replicas, such as `group-1.kept-1`. A split may have moved a tenant. */
   #foldersSetAside(): string[] {
     const parentEnd = this.#groupFolder.lastIndexOf('/');
     const parent = this.#groupFolder.slice(0, parentEnd);
     const paths = this.disk.list(parent).map((name) => `${parent}/${name}`);
-    return paths.filter((path) => path.startsWith(`${this.#groupFolder}.kept-`));
+    return paths.filter((path) => /\.kept-\d+$/.test(path));
   }
 
   /** The files of a tenant were written in another way than by `write`. */

@@ -23,7 +23,7 @@ async function opened(disk = memoryDisk(), group = 1) {
     released() {},
     changing() {},
   });
-  await machine.open({ group, folder: `group-${group}` });
+  await machine.open({ group, folder: `machines/group-${group}` });
   let index = 0;
   const fileOf = (key: string) => disk.files.get(machine.replica!.files.pathsOf(key).file);
   const apply = (entry: TenantEntry) => machine.apply([{ index: ++index, term: 1, data: encodeEntry(entry) }])[0]!;
@@ -81,7 +81,7 @@ test('a copy ends with the files of the fork, whatever changes between its steps
     for (const key of LEAVING) parent.write(key, 250, [1, 200]);
     let child!: Parent;
     using copy = parent.machine.diskForks.copy(SPLIT, {
-      emptyFolder: async () => 'group-2',
+      emptyFolder: async () => 'machines/group-2',
       open: async () => (child = await opened(parent.disk, 2)).machine,
       checkpoint: resolved,
       afterCheckpointOfParent: resolved,
@@ -155,4 +155,12 @@ test('the frozen files go only after a checkpoint, and the log that has their pa
   await diskForks.deleteLeftovers({ index: 7, checkpoint, step: async (work) => await work() });
   expect([diskForks.hasLeftovers, parent.machine.eraseThrough]).toEqual([false, 7]);
   expect([STAYING, ...LEAVING].map((key) => parent.fileOf(key) !== undefined)).toEqual([true, false, false]);
+});
+
+test('the removal of a tenant from a child reaches the folders of its parent that were set aside', async () => {
+  const parent = await withTenants();
+  const child = await childOf(parent, parent.machine.fork(SPLIT).read());
+  parent.disk.rename('machines/group-1', 'machines/group-1.kept-1');
+  child.apply({ kind: 'remove', key: 'b', base: child.machine.replica!.directory.get('b')!.version });
+  expect([...parent.disk.files.keys()].filter((path) => path.endsWith('/b.sqlite'))).toEqual([]);
 });

@@ -61,9 +61,10 @@ export class LeftoverDeletion {
       async step<T>(work: () => T | Promise<T>): Promise<T> {
         const endStep = pace.begin();
         // An engine may delete from its disk at once, which would tear a snapshot that is being read.
-        const inTurn = (): Promise<T> =>
-          disk.betweenCheckpoints(group.id, () => group.turns.alone(() => checked(work)));
-        const result = await abortable(stopping, inTurn);
+        // The next checkpoint may be that of a stop, which must not wait for a call that hangs.
+        const result = await disk.betweenCheckpoints(group.id, () =>
+          abortable(stopping, () => group.turns.alone(() => checked(work))),
+        );
         await endStep();
         return result;
       },

@@ -1,4 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes/internal';
+import { FlotillaError, notReady } from '@flotilla/errors/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
@@ -109,6 +110,7 @@ test('a split that lacks disk space does not begin, and the node says why until 
   await expect(world.settle(nodes[0]!.node.split(1))).rejects.toMatchObject({ code: 'InvalidArgument' });
   expect(nodes[0]!.node.routing().groups.size).toBe(2);
   expect(reportOf(nodes[0]!).refusals).toMatchObject([{ group: 1, error: { code: 'StorageFull' } }]);
+  expect(nodes[0]!.eventsNamed('split.deferred')).toMatchObject([{ group: 1 }]);
   space.freeBytes = 2 ** 30;
   await world.settle(nodes[1]!.node.split(1));
   expect(reportOf(nodes[0]!).refusals).toEqual([]);
@@ -249,4 +251,43 @@ test('a stop does not wait for a deletion that hangs', async () => {
   await world.settle(nodes[0]!.node.split(1, { vshards }));
   await world.virtual.advance(3_000);
   await expect(world.settle(nodes[0]!.node.stop())).resolves.toBeUndefined();
+});
+
+test.for([
+  ['its copy', 'restore', 1, notReady('not now')],
+  [
+    'opening the listed child',
+    'open',
+    2,
+    new FlotillaError('StorageFull', { message: 'The disk is full.', details: {} }),
+  ],
+] as const)('a split goes on after %s has failed once', async ([, failing, time, error]) => {
+  const { world, nodes, disk, textsOf } = await started({}, ['a']);
+  let times = 0;
+  disk('a').before = (step, group) => {
+    if (step === failing && group === 2 && ++times === time) throw error;
+  };
+  await world.settle(nodes[0]!.node.split(1, { vshards }));
+  expect([times > time, textsOf(nodes[0]!, 2)]).toEqual([true, LEAVING]);
+});
+
+test('the release waits for a voter that applies the fork late, so that its copy is not wasted', async () => {
+  const { world, nodes, disk, call, hold, textsOf } = await started();
+  const leader = world.leader(1)!;
+  const late = nodes.find((node) => node !== leader)!;
+  const goOn = hold('restore', [leader]);
+  const splitting = leader.node.split(1, { vshards });
+  await world.virtual.advance(3_000);
+  await call('a', nodes.indexOf(leader));
+  const checkpoint = Promise.withResolvers<void>();
+  disk(late.name).before = (step, group) => step === 'checkpoint' && group === 1 && checkpoint.promise;
+  const paused = late.node.snapshotNow(1);
+  goOn();
+  await world.until(() => leader.node.routing().vshards[vshards[0]!] === 2);
+  await world.virtual.advance(3_000);
+  checkpoint.resolve();
+  await world.settle(Promise.all([paused, splitting]));
+  await world.virtual.advance(3_000);
+  const snapshots = nodes.map(({ name }) => disk(name).machine(2).snapshots);
+  expect([textsOf(late, 2), snapshots]).toEqual([LEAVING, [0, 0, 0]]);
 });

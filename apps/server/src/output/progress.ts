@@ -59,7 +59,6 @@ export async function withProgressText<T>(work: Promise<T>, text: () => Promise<
   );
 }
 
-/** Best effort: a poll that fails gives undefined, and the next one tries again. */
 async function whilePolling<T, State>(
   work: Promise<T>,
   read: () => Promise<State>,
@@ -67,6 +66,7 @@ async function whilePolling<T, State>(
 ): Promise<T> {
   let isOver = false;
   const poll = async (): Promise<void> => {
+    // The progress is only shown, so a failed poll must not end the work. The next poll tries again.
     const state = await read().catch(() => undefined);
     if (isOver) return;
     show(state);

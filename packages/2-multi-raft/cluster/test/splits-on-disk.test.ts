@@ -3,6 +3,7 @@ import { FlotillaError, notReady } from '@flotilla/errors/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { diskForksOf } from '../src/control-plane/split/disk-forks.js';
 import { encodeSplitCommand } from '../src/host/split/split-command.js';
 import { type ClusterNodeConfig, SessionStateMachine } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
@@ -103,6 +104,31 @@ test('a start removes the copy that a crash has interrupted', async () => {
   await world.virtual.advance(1_000);
   expect([await disk('a').list(), disk('a').kept]).toEqual([[1], []]);
 });
+
+test.each([false, true])(
+  'a start removes the copy after a crash while the child opens, with files in it before: %s',
+  async (hasFiles) => {
+    const { world, nodes, disk } = await started({}, ['a']);
+    const forks = diskForksOf(nodes[0]!.node.stateMachine(1))!;
+    const copy = forks.copy.bind(forks);
+    forks.copy = (split, target) => {
+      const open = target.open.bind(target);
+      if (hasFiles) target.open = () => target.emptyFolder().then(open);
+      return copy(split, target);
+    };
+    disk('a').before = (step, group) => {
+      if (step !== 'open' || group !== 2) return undefined;
+      disk('a').folders.set(2, { applied: [], record: undefined });
+      return new Promise(() => undefined);
+    };
+    nodes[0]!.node.split(1, { vshards }).catch(() => undefined);
+    await world.until(() => disk('a').folders.get(2) !== undefined);
+    nodes[0]!.crash();
+    await nodes[0]!.start();
+    await world.virtual.advance(1_000);
+    expect([await disk('a').list(), disk('a').kept]).toEqual([[1], []]);
+  },
+);
 
 test('a split that lacks disk space does not begin, and the node says why until one does', async () => {
   const { world, nodes, space } = await started();

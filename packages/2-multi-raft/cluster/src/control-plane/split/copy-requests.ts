@@ -16,7 +16,7 @@ export interface WantedCopy {
   readonly isWanted: boolean;
 }
 
-/** `founded`: the voter needs the held fork no more. */
+/** How far a voter's copy is. `founded`: the voter has read the fork that the parent holds, so that may be released. */
 export type CopyState = 'copying' | 'ready' | 'founded';
 
 /** What the voters of a parent have answered. */

@@ -138,10 +138,13 @@ export class SplitDriver {
   }
 
   /**
-   * The task that opens a voter's missing replica; undefined if none is missing, or the parent must fork first. A voter
-   * that missed the fork starts empty, and the child's leader sends it a snapshot. If all have missed it, because the
-   * parent had stopped, there is no leader. So a replica that is still empty takes the fork when that comes. On disk,
-   * it would occupy the folder of the copy, so it opens only once a quorum has the child.
+   * The task that opens a voter's missing replica; undefined if none is missing, or the parent must fork first.
+   *
+   * A voter that has missed the fork starts empty, and the child's leader sends it a snapshot. But if the parent had
+   * stopped, all voters have missed the fork, and the child has no leader. So a replica that is still empty takes its
+   * state from the fork when the parent applies that.
+   *
+   * On disk, an empty replica would occupy the folder of the copy. So it opens only once a quorum has the child.
    */
   #opening(state: MetadataState, placement: GroupPlacement): SplitTask | undefined {
     const { groups, replicas } = this.#options;

@@ -48,7 +48,9 @@ export class VoterCopy implements CopyTarget {
   readonly #forked = new AbortController();
   #endStep: StepEnd | undefined;
   #isFirstPass = true;
+  /** Whether it has begun to open the folder, whose path is known only afterwards. */
   #hasFolder = false;
+  #folder: string | undefined;
   #isListed = false;
 
   /** @param earlier Resolves when an earlier copy has left the folder */
@@ -169,12 +171,13 @@ export class VoterCopy implements CopyTarget {
   }
 
   async #openIn(machine: DiskMachine): Promise<string> {
-    const [{ disk }, { child }, isFirst] = [this.#context.firstSnapshots, this.split, !this.#hasFolder];
+    const [{ disk }, { child }, known] = [this.#context.firstSnapshots, this.split, this.#folder];
     this.#check();
     this.#hasFolder = true;
-    const { folder } = await (isFirst ? disk.openEmpty(child, machine) : disk.open(child, machine));
-    this.#check();
-    await disk.markLeaving(child);
+    const { folder } = await (known === undefined
+      ? disk.openEmpty(child, machine, true)
+      : disk.open(child, machine, known));
+    this.#folder = folder;
     this.#check();
     return folder;
   }

@@ -57,19 +57,23 @@ export class DiskStates {
     );
   }
 
-  /** Opens a machine on the folder of its group, after it has closed the group's earlier machine. */
-  open(group: number, machine: DiskMachine): Promise<OpenedState> {
-    return this.#turns.run(group, () => this.#openMachine(group, machine));
+  /**
+   * Opens a machine on the folder of its group, after it has closed the group's earlier machine.
+   *
+   * @param knownFolder The path from an earlier opening. The folder then stays marked as leaving, if it is
+   */
+  open(group: number, machine: DiskMachine, knownFolder?: string): Promise<OpenedState> {
+    return this.#turns.run(group, () => this.#openMachine(group, machine, knownFolder));
   }
 
-  async #openMachine(group: number, machine: DiskMachine): Promise<OpenedState> {
+  async #openMachine(group: number, machine: DiskMachine, knownFolder?: string): Promise<OpenedState> {
     const { owner, signal } = this.#context;
     await this.#close(group);
     signal.throwIfAborted();
     if (!turnsOf(machine).isFree)
       throw notReady(`the state machine of group ${group} is still busy with an earlier call`);
     if (this.#owned.get(group) !== 'new') this.#owned.delete(group);
-    const folder = await this.requireFolders().open(group);
+    const folder = knownFolder ?? (await this.requireFolders().open(group));
     this.#open.set(group, machine);
     this.#broken.delete(machine);
     const bytes: unknown = await machine.open({ group, folder });
@@ -85,9 +89,10 @@ export class DiskStates {
   /**
    * Opens a machine on an empty folder. What was in it is set aside, unless it is known to be the replica's own.
    *
+   * @param isLeaving Marks the folder as leaving before anything is in it
    * @throws StorageCorrupt if it has the state of another replica, and the storage cannot set that aside
    */
-  openEmpty(group: number, machine: DiskMachine): Promise<OpenedState> {
+  openEmpty(group: number, machine: DiskMachine, isLeaving = false): Promise<OpenedState> {
     return this.#turns.run(group, async () => {
       const folders = this.requireFolders();
       if (!this.#owned.has(group) && folders.setAside === undefined && (await folders.list()).includes(group)) {
@@ -96,7 +101,10 @@ export class DiskStates {
       }
       await this.#clear(group);
       this.#owned.set(group, 'new');
-      return this.#openMachine(group, machine);
+      if (!isLeaving) return this.#openMachine(group, machine);
+      const folder = await folders.open(group);
+      await this.markLeaving(group);
+      return this.#openMachine(group, machine, folder);
     });
   }
 

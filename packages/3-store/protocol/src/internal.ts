@@ -221,6 +221,7 @@ export {
   type ReservedKind,
   reservedKindOf,
   spansMachines,
+  STORED_MACHINES,
 } from './reserved-keys.js';
 export {
   DEFAULT_SUBJECT_LIMITS,

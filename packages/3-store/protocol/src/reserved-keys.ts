@@ -59,7 +59,9 @@ export function reservedKindOf(keyspace: number, key: Uint8Array | string): Rese
   )?.kind;
 }
 
-const STORED_MACHINES = /* @__PURE__ */ (() => keyspacePrefix(SHARDED_KEYSPACE) + RESERVED_PREFIX.machine)();
+/** Begins the keys of machines, in the form in which a store holds them. */
+export const STORED_MACHINES: string = /* @__PURE__ */ (() =>
+  keyspacePrefix(SHARDED_KEYSPACE) + RESERVED_PREFIX.machine)();
 
 /** Whether a key of a store, which begins with its keyspace, belongs to a machine. */
 export function isStoredMachineKey(key: string): boolean {

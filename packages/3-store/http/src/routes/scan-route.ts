@@ -29,7 +29,7 @@ export const SCAN_ROUTE: Route = route({
   id: 'scan',
   method: 'GET',
   path: '/v1/scan',
-  summary: 'Reads the first pairs of a range. It counts nothing, so it is quick however large the range is.',
+  summary: 'Reads the first pairs of a range, without a count or a cursor.',
   input: v.strictObject({
     ...SELECTOR,
     keyspace: KEYSPACE,

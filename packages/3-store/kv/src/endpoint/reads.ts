@@ -333,6 +333,7 @@ export class Reads implements ReadSink {
     if (command.owner !== undefined && spansMachines(command.keyspace, whole)) scan.hideMachines();
     if (isStale && range.revision === 0 && store.expiring.time !== undefined)
       scan.hideDueKeys(this.timeOf(group, store));
+    scan.countWithoutWalk();
     return scan;
   }
 

@@ -79,6 +79,10 @@ export class KeyIndex {
     return row !== NO_ROW && this.#table.compareKey(row, high) < 0;
   }
 
+  liveKeysWithin(low: string, high: string): number {
+    return this.#live.countWithin(low, high);
+  }
+
   /** The newest version of a key has changed. Undefined: the key has none. */
   replace(key: string, before: Version | undefined, after: Version | undefined): void {
     this.#liveBytes += liveBytesOf(after) - liveBytesOf(before);

@@ -6,7 +6,7 @@ import { type Version, versionAt } from './version.js';
 export type KeyAtRevision = readonly [key: string, version: Version | undefined];
 
 /** A look at a version in the history costs about this share of a step through the keys. */
-const HISTORY_COST = 0.25;
+export const HISTORY_COST = 0.25;
 /** The history is searched in one step, which takes about 20 ms for this many versions. */
 const LATER_VERSIONS_MAX = 100_000;
 

@@ -106,6 +106,16 @@ export class KvStore {
     return this.#index.hasLiveKeyWithin(low, high);
   }
 
+  /** @internal The number of live keys in [low, high), with those that `hasForeignKeys` tells of. */
+  liveKeysWithin(low: string, high: string): number {
+    return this.#index.liveKeysWithin(low, high);
+  }
+
+  /** @internal Whether the index may still have keys that have left in a split. */
+  get hasForeignKeys(): boolean {
+    return this.#foreign?.areIndexed === true;
+  }
+
   /** The live version of a key as of a revision. */
   at(key: string, revision: number): Version | undefined {
     return versionAt(this.#index.get(key), revision);

@@ -1,4 +1,6 @@
-import { checkCommand, putOperation, rangeOperation } from '@flotilla/protocol/internal';
+import { utf8Encode } from '@flotilla/bytes/internal';
+import { checkCommand, NO_DEADLINE, putOperation, rangeOperation } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyCommand, anyRangeOperation } from '../../../protocol/test/arbitraries.js';
@@ -44,6 +46,63 @@ test('an incremental scan with interleaved writes returns the same as an atomic 
     ),
     { numRuns: 1000 },
   );
+});
+
+test('a count without a walk is that of the walk, also for an earlier revision, and during writes and splits', () => {
+  const keys = ['A', '_machine', '_machine/', '_machine/a', '_machine0', 'a', 'b', 'c', 'd', 'e'];
+  const anyKey = fc.constantFrom(...keys.map(utf8Encode));
+  const anyChange = fc.tuple(anyKey, fc.constantFrom('put', 'put', 'put', 'expiring', 'delete', 'delete', 'split'));
+  const anyChanges = fc.array(anyChange, { maxLength: 20 });
+  const anyRead = fc.record({
+    key: anyKey,
+    end: anyKey,
+    limit: fc.nat(3),
+    countOnly: fc.boolean(),
+    sortOrder: fc.constantFrom('ascend', 'descend'),
+  });
+  const anyHiding = fc.record({ machines: fc.boolean(), due: fc.boolean() });
+  fc.assert(
+    fc.property(anyChanges, anyChanges, anyChanges, anyRead, anyHiding, (before, since, between, read, hides) => {
+      const store = new KvStore();
+      const change = ([bytes, how]: (typeof before)[number], maySplit = true): void => {
+        const [key, vshard] = [compositeRange(0, { key: bytes, end: undefined }).low, vshardOfKey(bytes)];
+        if (store.splits.hasLeft(vshard)) return;
+        if (how === 'delete') store.delete(key);
+        else if (how !== 'split') store.put(key, bytes, 0, how === 'expiring' ? 5 : NO_DEADLINE);
+        else if (maySplit) store.unpin(store.fork({ child: vshard + 2, vshards: [vshard] }).pin);
+        store.commit();
+        store.compactSome(4);
+      };
+      for (const each of before) change(each);
+      const { revision } = store;
+      for (const each of since) change(each);
+      const operation = rangeOperation(read, read);
+      const [walk, quick] = [0, 1].map(() => {
+        const scan = new RangeScan(store, compositeRange(0, operation), operation, revision, 1_000_000);
+        if (hides.machines) scan.hideMachines();
+        if (hides.due) scan.hideDueKeys(10);
+        return scan;
+      }) as [RangeScan, RangeScan];
+      walk.advance(Number.MAX_SAFE_INTEGER);
+      quick.countWithoutWalk();
+      for (let at = 0; !quick.advance(1); at++) if (at < between.length) change(between[at]!, false);
+      expect([quick.answer(), quick.seen > 0]).toEqual([walk.answer(), walk.seen > 0]);
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+test('a counted page of a long range visits only its own keys', () => {
+  const store = new KvStore();
+  const put = (at: number) =>
+    executeCommand(store, { keyspace: 1, operation: putOperation(utf8Encode(`${at}`), new Uint8Array(0)) });
+  for (let at = 10_000; at < 13_000; at++) put(at);
+  const { revision } = store;
+  for (let at = 13_000; at < 13_010; at++) put(at);
+  const operation = rangeOperation({ key: utf8Encode('10300'), end: utf8Encode('2') }, { limit: 20 });
+  const scan = new RangeScan(store, compositeRange(1, operation), operation, revision, 1_000_000);
+  scan.countWithoutWalk();
+  expect([scan.advance(21), scan.answer().count]).toEqual([true, 2_700]);
 });
 
 test('a scan stops at its limit of live keys, and deleted keys do not count', () => {

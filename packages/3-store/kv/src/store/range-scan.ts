@@ -2,6 +2,7 @@ import { compare as compareBytes } from '@flotilla/bytes';
 import type { RangeAnswer, RangeOperation, SortTarget } from '@flotilla/protocol';
 import { isStoredMachineKey, NO_DEADLINE } from '@flotilla/protocol/internal';
 import { isDue, ttlAt } from '../expiry/key-expiry.js';
+import { KeyCount } from './key-count.js';
 import type { CompositeRange } from './key-index.js';
 import { KeysAtRevision } from './keys-at-revision.js';
 import type { KvStore } from './kv-store.js';
@@ -35,6 +36,7 @@ export class RangeScan {
   /** Where the next step begins: ascending from this key on, descending below it. */
   #position: string;
   #keys: KeysAtRevision | undefined;
+  #total: KeyCount | undefined;
   #seen = 0;
   #hiddenUntilMs = 0;
   #hidesMachines = false;
@@ -66,6 +68,19 @@ export class RangeScan {
     this.#hidesMachines = true;
   }
 
+  /**
+   * Lets a page end with its last pair, where the store can count the range without a walk. `seen` then differs between
+   * replicas, so this is not for commands. Call it last before the first step.
+   */
+  countWithoutWalk(): void {
+    const [store, { count, countOnly }] = [this.#store, this.#operation];
+    if (this.#done || this.#range.single || !(countOnly || (count === 'total' && this.#streaming))) return;
+    const hidesNoDueKeys =
+      this.#hiddenUntilMs === 0 ||
+      (store.keysAt(this.#revision) === 'live' && store.expiring.firstDeadline > this.#hiddenUntilMs);
+    if (hidesNoDueKeys) this.#total = KeyCount.of(store, this.#range, this.#revision, this.#hidesMachines);
+  }
+
   /** Live keys found so far. Unlike the number of visited keys, this is the same on all replicas. */
   get seen(): number {
     return this.#seen;
@@ -76,6 +91,7 @@ export class RangeScan {
    */
   advance(keys: number, seenMax: number = Number.MAX_SAFE_INTEGER): boolean {
     if (this.#done) return true;
+    if (this.#total?.advance(keys) === false) return false;
     if (this.#range.single) this.#visitSingle();
     else this.#visitRange(keys, seenMax);
     return this.#done;
@@ -117,14 +133,11 @@ export class RangeScan {
     if (isDue(version, this.#hiddenUntilMs) || (this.#hidesMachines && isStoredMachineKey(version.key))) return false;
     this.#seen++;
     const { countOnly } = this.#operation;
-    const total = this.#operation.count === 'total';
-    if (countOnly) {
-      this.#count++;
-      return false;
-    }
-    if (total) this.#count++;
+    const isCounting = this.#total === undefined && (countOnly || this.#operation.count === 'total');
+    if (isCounting) this.#count++;
+    if (countOnly) return !isCounting;
     if (!this.#matchesFilters(version)) return false;
-    if (this.#streaming && !this.#admit(version, this.#found.length)) return !total;
+    if (this.#streaming && !this.#admit(version, this.#found.length)) return !isCounting;
     this.#found.push(version);
     return false;
   }
@@ -158,7 +171,7 @@ export class RangeScan {
     return {
       kind: 'range',
       kvs,
-      count: count === 'total' || countOnly ? this.#count : kvs.length,
+      count: count === 'total' || countOnly ? (this.#total?.keys ?? this.#count) : kvs.length,
       more: this.#more,
     };
   }

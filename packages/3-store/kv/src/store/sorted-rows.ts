@@ -95,6 +95,17 @@ export class SortedRows {
     return next === undefined ? NO_ROW : rowAt(next, 0);
   }
 
+  /** The number of rows from the key `low` on, and below the key `high`. It adds up the sizes of their leaves. */
+  countWithin(low: string, high: string): number {
+    if (this.#size === 0 || low >= high) return 0;
+    this.#seek(low);
+    const firstLeaf = this.#leafAt;
+    let count = -this.#slotAt;
+    this.#seek(high);
+    for (let leafAt = firstLeaf; leafAt < this.#leafAt; leafAt++) count += this.#leaf(leafAt).size;
+    return count + this.#slotAt;
+  }
+
   /** Adds a row, in place of any with the same key. */
   set(key: string, row: number): void {
     if (this.#leaves.length === 0) this.#addLeaf(0, '');

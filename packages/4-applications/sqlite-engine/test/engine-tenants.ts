@@ -20,11 +20,12 @@ function runAll(db: Database, statements: string[]): unknown[] {
   });
 }
 
-const MIGRATIONS = [migrationOf('', 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)')];
+const MIGRATIONS = ['CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE)'];
 
 /** Applies each change, as a replica would. @param isShared Whether its tenants take turns on one connection */
-export function tenantsIn(folder: string, isShared: boolean, runtime: Runtime = manualRuntime()) {
-  const settings = { migrations: MIGRATIONS, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
+export function tenantsIn(folder: string, isShared: boolean, runtime: Runtime = manualRuntime(), texts = MIGRATIONS) {
+  const migrations = texts.map((text) => migrationOf('', text));
+  const settings = { migrations, scratch: `${folder}/scratch-${isShared}-`, pagesMax: 10_000 };
   const engine = new TenantEngine(settings, { commands: { runAll }, queries: { runAll } }, runtime);
   const records = new Map<string, RunSpec['record']>();
   const disk = nodeDisk(folder, () => Promise.resolve());

@@ -22,6 +22,7 @@ import { remainsAmong } from '../files/undone-rows.js';
 import { clearUnusedSpace } from '../files/unused-space.js';
 import { RecheckedPages } from './rechecked-pages.js';
 import { hardPagesMax } from './size-limit.js';
+import { withTemplate } from './tenant-template.js';
 
 /** A WAL never begins anew, so its connection is replaced when it has this size. */
 const WAL_BYTES_MAX = 4 * 1_048_576;
@@ -58,14 +59,23 @@ export class OpenTenant implements Disposable {
   readonly #checksums = new PageChecksums();
   readonly #rechecked = new RecheckedPages();
   /** The size of its copy of the file, if it has one. */
-  readonly #copiedBytes: number = 0;
+  readonly #copiedBytes: number;
+  /** The file from which a new tenant has begun, until its first change is taken. */
+  #template: Uint8Array | undefined;
   #mustReopen = false;
   #hasCache = true;
   #checkedAt: number;
   readonly #hardPagesMax: number;
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
-  constructor({ key, paths, record, needsCopy }: Tenant, link: string, pagesMax: number, nowMs: number) {
+  constructor(
+    { key, paths, record, needsCopy }: Tenant,
+    link: string,
+    pagesMax: number,
+    nowMs: number,
+    template?: Uint8Array,
+  ) {
+    this.#template = template;
     this.#checkedAt = nowMs;
     this.#tenant = { key, paths, record, needsCopy };
     this.version = record?.version ?? 0;
@@ -73,10 +83,11 @@ export class OpenTenant implements Disposable {
     if (record !== undefined) this.#checkFile();
     this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
     // The check has just read the file.
-    const source = needsCopy === true ? SMALL_FILE.subarray(0, this.#shape.pages * PAGE_BYTES) : record && paths.file;
+    const copy = template ?? (needsCopy === true ? SMALL_FILE.subarray(0, this.#shape.pages * PAGE_BYTES) : undefined);
+    const source = copy ?? (record && paths.file);
     const open = (ifLocked: IfLocked): ScratchConnection =>
       new ScratchConnection(source, link, this.#hardPagesMax, ifLocked);
-    if (needsCopy === true) this.#copiedBytes = this.#shape.pages * PAGE_BYTES;
+    this.#copiedBytes = copy?.length ?? 0;
     try {
       this.#scratch = open(this.mayBeCopied ? 'fail' : 'wait');
     } catch (error) {
@@ -134,7 +145,9 @@ export class OpenTenant implements Disposable {
    * that is encoded.
    */
   takeChange(): (ChangedFile & Disposable) | undefined {
-    const committed = this.#scratch.takeCommitted();
+    const own = this.#scratch.takeCommitted();
+    const committed = this.#template === undefined ? own : withTemplate(this.#template, own);
+    this.#template = undefined;
     if (committed === undefined) return undefined;
     const { paths } = this.#tenant;
     const before = this.#shape;

@@ -6,6 +6,7 @@ import {
   type FileShape,
   type LoadSpec,
   noSpace,
+  PAGE_BYTES,
   type RunSpec,
   tenantName,
   type VacuumSpec,
@@ -23,6 +24,7 @@ import { SharedRuns } from './shared-runs.js';
 import { isDiskFull, isFull, isMigrationFull } from './size-limit.js';
 import { outcomeWhenFull, type TenantFunctions } from './tenant-calls.js';
 import { TenantMigrations } from './tenant-migrations.js';
+import { makeTemplate } from './tenant-template.js';
 
 /** What a thread needs to run tenants, besides their functions. */
 export interface EngineSettings {
@@ -71,6 +73,7 @@ export class TenantEngine {
   #largeName: string | undefined;
   #diskBytesMax = Infinity;
   #links = 0;
+  #template: Uint8Array | undefined;
   /** Stands for all missing tenants in queries, which cannot change it. There is one for each schema. */
   readonly #empty = new Map<number, TenantConnection>();
 
@@ -243,7 +246,14 @@ export class TenantEngine {
     if (known !== undefined && known.version === spec.record?.version) return known;
     known?.[Symbol.dispose]();
     this.#shrinkTo(this.openMax - 1);
-    return new OpenTenant(spec, this.#newPath(), this.#settings.pagesMax, this.#runtime.now());
+    return new OpenTenant(spec, this.#newPath(), this.#settings.pagesMax, this.#runtime.now(), this.#templateFor(spec));
+  }
+
+  /** A tenant that lacks the space for it runs all migrations, which say which of them has failed. */
+  #templateFor({ record, given, deployed, growthPagesMax }: RunSpec): Uint8Array | undefined {
+    if (record !== undefined || given !== undefined || deployed !== undefined) return undefined;
+    const template = (this.#template ??= makeTemplate(this.migrations, () => this.#newPath()));
+    return template.length <= PAGE_BYTES * Math.min(growthPagesMax, this.#settings.pagesMax) ? template : undefined;
   }
 
   #keep(name: string, tenant: OpenTenant): void {

@@ -69,6 +69,23 @@ export class TenantMigrations {
     }
   }
 
+  /**
+   * Runs its own first migrations on an empty database, and returns how many have succeeded. If that is less than
+   * `count`, the connection must be closed.
+   */
+  runFirst(connection: PlainConnection, count: number): number {
+    connection.ownScript(CREATE_HISTORY);
+    for (const [at, { text }] of this.own.migrations.slice(0, count).entries()) {
+      try {
+        this.#runOne(connection, text);
+      } catch {
+        // The tenant that runs this migration reports the failure, if it has one too.
+        return at;
+      }
+    }
+    return count;
+  }
+
   /** Gives a file from elsewhere a history. @throws {FlotillaError} InvalidConfig */
   adopt(connection: PlainConnection, baseline: number, { given = this.own }: MigrationChoice): void {
     const { migrations } = given;

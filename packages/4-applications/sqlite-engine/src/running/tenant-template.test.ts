@@ -1,0 +1,59 @@
+import { readFileSync } from 'node:fs';
+import { temporaryFolder } from '@flotilla/fleet';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { tenantsIn } from '../../test/engine-tenants.js';
+import { PlainConnection } from '../connection/plain-connection.js';
+
+const TABLE = 'CREATE TABLE t (a, at DEFAULT CURRENT_TIMESTAMP); CREATE INDEX days ON t (date(a))';
+const LAST = 'CREATE TABLE last (a)';
+
+async function tenantsWith(migrations: string[]) {
+  const folder = await temporaryFolder();
+  const tenants = tenantsIn(folder.path, false, undefined, migrations);
+  onTestFinished(() => (tenants[Symbol.dispose](), folder[Symbol.asyncDispose]()));
+  return tenants;
+}
+
+/** How many migrations the second tenant runs itself. */
+async function runForEachTenant(migrations: string[]): Promise<number> {
+  const { call } = await tenantsWith(migrations);
+  call('first', 'commands', []);
+  using scripts = vi.spyOn(PlainConnection.prototype, 'ownScript');
+  call('second', 'commands', []);
+  const ran = scripts.mock.calls.filter(([sql]) => sql.endsWith('; BEGIN')).length;
+  expect(call('second', 'queries', ['SELECT sql FROM flotilla_migrations', 'PRAGMA integrity_check'])).toEqual([
+    migrations.map((sql) => ({ sql: expect.stringContaining(sql) })),
+    [{ integrity_check: 'ok' }],
+  ]);
+  return ran;
+}
+
+test('a new tenant runs no migration whose result is the same for all', async () => {
+  expect(await runForEachTenant([TABLE, 'CREATE TABLE u (a); INSERT INTO u VALUES (1)', LAST])).toBe(0);
+});
+
+test.each([
+  ...['random()', 'randomblob(4)', 'CURRENT_DATE', 'CURRENT_TIME', 'CURRENT_TIMESTAMP', "timediff('now', '2000-01-01')"]
+    .concat(['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime'].map((name) => `${name}('now')`))
+    .map((value) => `CREATE TABLE u AS SELECT ${value}`),
+  'CREATE TABLE u (at DEFAULT CURRENT_TIMESTAMP); INSERT OR IGNORE INTO u DEFAULT VALUES',
+  'CREATE TABLE u (a); CREATE TRIGGER draw AFTER INSERT ON u BEGIN UPDATE u SET a = random(); END; INSERT INTO u VALUES (1)',
+  'CREATE TABLE u AS SELECT zeroblob(9000000)',
+])('it runs the migrations from this one on: %s', async (migration) => {
+  expect(await runForEachTenant([TABLE, migration, LAST])).toBe(2);
+});
+
+test('the first command of a tenant does not reach the next tenant', async () => {
+  const { call, fileOf } = await tenantsWith(['CREATE TABLE t (a); INSERT INTO t VALUES (1)']);
+  call('a', 'commands', ['INSERT INTO t VALUES ($name)']);
+  call('b', 'commands', ['INSERT INTO t VALUES ($name)']);
+  expect(call('b', 'queries', ['SELECT a FROM t'])).toEqual([[{ a: 1 }, { a: 'b-secret' }]]);
+  expect(readFileSync(fileOf('b')).includes('a-secret')).toBe(false);
+});
+
+test('a template does not let a tenant outgrow the disk', async () => {
+  const { call } = await tenantsWith(['CREATE TABLE t AS SELECT zeroblob(100000)']);
+  expect(() => call('a', 'commands', [], { growthPagesMax: 10 })).toThrow(
+    expect.objectContaining({ code: 'QuotaExceeded' }),
+  );
+});

@@ -1,4 +1,5 @@
 import { Prng } from '@flotilla/runtime/virtual';
+import { activeFaults } from './faults/active/active-faults.js';
 import type { Fault } from './faults/fault.js';
 import { EARLIER_RELEASE } from './faults/process-faults.js';
 import type { QueueBounds } from './invariants/health-rules.js';
@@ -167,12 +168,13 @@ export class Simulation {
   async #checkLiveness(): Promise<void> {
     const { observed } = this.#driver.checker;
     const prng = new Prng(`${this.#plan.seed}/core`);
-    const core = drawCore(observed, this.#cluster.names, prng);
+    const { damage } = activeFaults(this.#cluster);
+    const core = drawCore(observed, this.#cluster.names, prng, damage.oldCopies);
     if (core === undefined) return this.#driver.story.note('no part of the cluster can do without the rest');
     this.#heal();
     this.#driver.story.note(`core: ${core.inside.join(' ')}`);
     const needsWrites = breakOutside(this.#cluster, core, prng);
-    const wait: Wait = { ...CORE, excuse: () => whyNoQuorum(observed, core.inside) };
+    const wait: Wait = { ...CORE, excuse: () => whyNoQuorum(observed, core.inside, damage.oldCopies) };
     try {
       if (needsWrites) await this.#write(core.inside, wait);
       await this.#serve(core.inside, wait);

@@ -2,6 +2,7 @@ import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { Story } from '../src/story/story.js';
+import type { Application } from '../src/world/application.js';
 import { SimulatedCluster } from '../src/world/simulated-cluster.js';
 import type { SimulatedNode } from '../src/world/simulated-node.js';
 import type { FaultAction } from '../src/faults/fault.js';
@@ -22,7 +23,12 @@ export class FaultyCluster {
   #actions = 0;
   #writing = false;
 
-  constructor(nodes: number, config: Partial<ClusterNodeConfig> = {}, seed = 'faults') {
+  constructor(
+    nodes: number,
+    config: Partial<ClusterNodeConfig> = {},
+    seed = 'faults',
+    application: Application = countingApplication,
+  ) {
     this.world = new VirtualWorld({ seed });
     this.cluster = new SimulatedCluster({
       world: this.world,
@@ -33,7 +39,7 @@ export class FaultyCluster {
       latency: 1,
       diskLatencyMs: ({ operation }) => (operation === 'writeAt' || operation === 'sync' ? 1 : 0),
       clock: () => ({}),
-      application: countingApplication,
+      application,
       observer: { observe: () => undefined },
       story: new Story({ now: () => this.world.now(), kept: true }),
       onCrash: (error) => this.crashes.push(error),

@@ -54,6 +54,16 @@ describe('the computers that stay healthy in a liveness run', () => {
     expect(whyNoQuorum(cluster, ['n1', 'n2'])).toContain('there are 1 7');
   });
 
+  test('counts a computer that runs on an old copy of its disk only if all other voters are present', () => {
+    const cluster = observed(3, [1, 2, 3]);
+    expect(whyNoQuorum(cluster, ['n1', 'n3'], ['n3'])).toBe('group 1 needs a majority of 1 2 3, and there are 1');
+    expect(whyNoQuorum(observed(2, [1, 2]), ['n1', 'n2'], ['n2'])).toBeUndefined();
+    for (let seed = 0; seed < 20; seed++) {
+      const core = drawCore(cluster, ['n1', 'n2', 'n3'], new Prng(seed), ['n3']);
+      expect(core?.inside).toEqual(expect.arrayContaining(['n1', 'n2']));
+    }
+  });
+
   test('is a random subset with a quorum, or undefined if even all computers lack one', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
     const names = [...cluster.computers.keys()];

@@ -41,6 +41,11 @@ export class DamagedDisks {
     return new Set(this.#damaged.keys());
   }
 
+  /** Computers that a fault has started from an old copy of their disk, and that have not caught up yet. */
+  get oldCopies(): readonly string[] {
+    return [...this.#damaged.keys()].filter((name) => this.#cluster.nodes.get(name)?.disk.isCopy === true);
+  }
+
   /** Whether the disk of a computer may be damaged or lost now. */
   allows(computer: string): boolean {
     for (const other of this.#damaged.keys()) if (other !== computer) return false;
@@ -73,6 +78,7 @@ export class DamagedDisks {
     const { files } = node.disk;
     const isThere = ({ path, position, bytes }: DamagedBytes): boolean =>
       files.peek(path, position, position + bytes.length)?.join() === bytes.join();
-    return node.running?.lifecycle.phase === 'ready' && !unread.some(isThere);
+    // A node stays ready when only one of its replicas has found the damage.
+    return node.failure === undefined && node.running?.lifecycle.phase === 'ready' && !unread.some(isThere);
   }
 }

@@ -65,9 +65,9 @@ export function asynchronousSubject(state: 'disk' | 'memory'): Subject {
   };
 }
 
-/** The same again, for a ledger on disk that can be split, and an operator who keeps doing that. */
-export function engineSplitSubject(): Subject {
-  const subject: Subject = {
+/** The same again, for a ledger on disk that can be split. */
+export function shardedLedgerSubject(): Subject {
+  return {
     ...asynchronousSubject('disk'),
     application: {
       isOnDisk: true,
@@ -77,8 +77,12 @@ export function engineSplitSubject(): Subject {
       },
     },
   };
+}
+
+/** That ledger, and an operator who keeps splitting its groups. */
+export function engineSplitSubject(): Subject {
   const vshards = Array.from({ length: KEYS }, (_, key) => vshardOfKey(utf8Encode(`key ${key}`)));
-  return withFrequentSplits(subject, vshards);
+  return withFrequentSplits(shardedLedgerSubject(), vshards);
 }
 
 /** Each call appends a line of its own. At rest, no line may be there twice, and each must be where its answer said. */

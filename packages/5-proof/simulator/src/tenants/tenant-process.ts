@@ -7,7 +7,7 @@ import { machineStatus } from '@flotilla/kv/internal/endpoint';
 import { deploysOf, isDatabase, type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import type { SqliteDefinition, TemporaryEngine, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
-import type { NodeStorage } from '@flotilla/storage';
+import type { MachineFolders, NodeStorage } from '@flotilla/storage';
 import { readOrZeros } from '@flotilla/storage/internal';
 import {
   type DatabaseOptions,
@@ -17,6 +17,7 @@ import {
   TENANT_HISTORY,
 } from '@flotilla/tenants/internal';
 import { type ApplicationInstance, type ApplicationLife, kvApplicationWith } from '../world/application.js';
+import { withLeavingMarks } from '../world/leaving-marks.js';
 import { DelayedRunner } from './delayed-runner.js';
 import { FaultyTenantDisk } from './faulty-tenant-disk.js';
 import { MirroredTenantDisk } from './mirrored-tenant-disk.js';
@@ -43,6 +44,7 @@ export class TenantProcess implements ApplicationInstance {
   readonly #folder: TemporaryFolder;
   readonly #files: MirroredTenantDisk;
   readonly #disk: FaultyTenantDisk;
+  readonly #machineFolders: MachineFolders;
   readonly #databases = new Map<string, DatabaseOptions & { readonly runner: DelayedRunner }>();
   #started:
     | { readonly groups: KvGroups; readonly tenants: KeptTenants; readonly server: ApplicationInstance }
@@ -61,6 +63,8 @@ export class TenantProcess implements ApplicationInstance {
     simulated.remove(SCRATCH);
     this.#files = new MirroredTenantDisk(simulated, this.#folder);
     this.#disk = new FaultyTenantDisk(this.#files, disk);
+    const isEmpty = (group: number): boolean => simulated.list(simulated.folderOf(group)).length === 0;
+    this.#machineFolders = withLeavingMarks(this.#files.machineFolders, disk.files, isEmpty);
   }
 
   get code(): SqliteDefinition | undefined {
@@ -99,7 +103,7 @@ export class TenantProcess implements ApplicationInstance {
     // The gateway also applies idempotency keys.
     const server = kvApplicationWith(groupsWith, { history: TENANT_HISTORY }).open({ ...this.#life, relays: true });
     this.#started = { groups, tenants, server };
-    const storage = { ...(options.storage as NodeStorage), machineFolders: this.#files.machineFolders };
+    const storage = { ...(options.storage as NodeStorage), machineFolders: this.#machineFolders };
     const node = await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
     opened.resolve(ofGateway);
     const code = databases.get(DEFAULT_MACHINE)?.runner.code;

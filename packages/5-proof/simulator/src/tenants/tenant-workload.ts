@@ -57,12 +57,14 @@ export class TenantWorkload implements Workload {
   readonly #history = new JournalHistory();
   readonly #clients: FlotillaClient[] = [];
   readonly #loops: Promise<void>[] = [];
+  readonly #largePayloadsMax: number;
   #largePayloads = 0;
   #isStopped = false;
   #hasDamagedDisk = false;
   #failure: Error | undefined;
 
-  constructor(context: WorkloadContext, members: TenantMembers) {
+  constructor(context: WorkloadContext, members: TenantMembers, largePayloadsMax: number = LARGE_PAYLOADS_MAX) {
+    this.#largePayloadsMax = largePayloadsMax;
     this.#context = context;
     this.#members = members;
   }
@@ -195,7 +197,7 @@ export class TenantWorkload implements Workload {
 
   #drawEntry({ id }: JournalCall, { isLarge }: Target, prng: Prng): JournalEntry {
     const chance = this.#largePayloads === 0 ? 1 : 0.1;
-    if (isLarge !== true || this.#largePayloads === LARGE_PAYLOADS_MAX || !prng.chance(chance))
+    if (isLarge !== true || this.#largePayloads === this.#largePayloadsMax || !prng.chance(chance))
       return { id, slot: prng.integer(0, SMALL_SLOTS), bytes: prng.pick(PAYLOAD_BYTES.small) };
     this.#largePayloads++;
     return { id, slot: SMALL_SLOTS, bytes: prng.pick(PAYLOAD_BYTES.large) };

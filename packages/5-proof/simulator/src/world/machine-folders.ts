@@ -1,14 +1,15 @@
-import type { DiskUsage, Files, MachineFolders } from '@flotilla/storage';
+import type { DiskUsage, MachineFolders } from '@flotilla/storage';
 import type { MemoryFiles } from '@flotilla/storage/memory';
+import { withLeavingMarks } from './leaving-marks.js';
 
 const MACHINES = 'machines';
 /** The free space of a disk without a limit. */
 export const AMPLE_BYTES: number = 2 ** 40;
 
 /** The folders of machines on a simulated disk. It cannot remove a folder, so an empty one counts as removed. */
-export function simulatedMachineFolders(files: Files): MachineFolders {
+export function simulatedMachineFolders(files: MemoryFiles): MachineFolders {
   const pathOf = (group: number): string => `${MACHINES}/${group}`;
-  return {
+  const folders: MachineFolders = {
     async open(group) {
       await files.makeFolder(pathOf(group));
       return pathOf(group);
@@ -20,6 +21,11 @@ export function simulatedMachineFolders(files: Files): MachineFolders {
     },
     list: async () => (await files.list(MACHINES)).map(Number),
   };
+  return withLeavingMarks(
+    folders,
+    files,
+    (group) => !files.paths().some((path) => path.startsWith(`${pathOf(group)}/`)),
+  );
 }
 
 /** The free space of a simulated disk, and the sizes of those folders. */

@@ -1,4 +1,5 @@
 // Random programs of ordinary JavaScript, for comparing a machine with plain values.
+import { copyOf } from '@flotilla/machine-format/internal';
 import * as fc from 'fast-check';
 
 const recordOf = (n: number, padding: number) => ({
@@ -6,6 +7,7 @@ const recordOf = (n: number, padding: number) => ({
   at: new Date(n),
   bytes: Uint8Array.of(n),
   text: 'x'.repeat(padding),
+  nested: { tags: [n, { n }], kinds: new Set([n]), byName: new Map([['n', { n }]]) },
 });
 
 /** With a padding of 900, each container is large. */
@@ -25,6 +27,36 @@ type State = ReturnType<typeof initialOf>;
 
 const clone = structuredClone;
 const fresh = (n: number) => recordOf(n, 0);
+
+const SCANS = ['forEach', 'some', 'every', 'find', 'findIndex', 'filter', 'map', 'findLast'] as const;
+type Item = State['list'][number];
+
+/** What a callback may do to the array that it visits. */
+function disturb(list: Item[], n: number): void {
+  if (n % 4 === 1) list.pop();
+  else if (n % 4 === 2) list.shift();
+  else if (n % 4 === 3 && list.length < 12) list.unshift(fresh(n));
+}
+
+const scanWith = (name: (typeof SCANS)[number]) => (state: State, n: number) => {
+  const seen: unknown[] = [];
+  const visit = function (this: unknown, item: Item | undefined, at: number, list: Item[]) {
+    seen.push([this, at, item?.n, item === list[at], list === state.list]);
+    if (item !== undefined && at === n) item.nested.byName.get('n')!.n++;
+    disturb(list, n);
+    return name === 'every' ? at < n : at >= n && at % 2;
+  };
+  const result: unknown = Reflect.apply(state.list[name], state.list, [visit, n]);
+  return [seen, copyOf(result), Array.isArray(result) && Object.keys(result)];
+};
+
+function errorOf(code: () => unknown): unknown {
+  try {
+    return copyOf(code());
+  } catch (error) {
+    return (error as Error).name;
+  }
+}
 
 const EDITS: Record<string, (state: State, n: number) => unknown> = {
   set: ({ map }, n) => map.set(n, fresh(n)).size,
@@ -74,6 +106,52 @@ const EDITS: Record<string, (state: State, n: number) => unknown> = {
   alias: (state, n) => void (state.other = n % 2 === 0 ? state.map : Object.freeze({ list: state.list })),
   group: (state) => void (state.other = Object.assign(Object.create(null), { all: state.list.map(({ n }) => n) })),
   clone: (state, n) => void (state.other = (n % 2 === 0 ? structuredClone : clone)([state.map, state.fields])),
+  ...Object.fromEntries(SCANS.map((name) => [`scan by ${name}`, scanWith(name)])),
+  reduce: ({ list }, n) =>
+    list.reduce((seen: unknown[], item, at, own) => (disturb(own, n), [...seen, item.n++, at, own === list]), []),
+  reduceFromFirst: ({ list }, n) =>
+    errorOf(() => list.reduce((last, item) => (disturb(list, n), item.n > n ? last : item)).n),
+  noCallback: ({ list }, n) => errorOf(() => (n % 2 === 0 ? list.map(n as never) : list.reduce(n as never))),
+  loop({ list }, n) {
+    const seen = [];
+    for (const [at, item] of list.entries()) {
+      seen.push(at, item.nested.tags.push(n));
+      disturb(list, n);
+    }
+    return seen;
+  },
+  continueLoop({ list }, n) {
+    const items = list.values();
+    const [first] = items;
+    const rest = [...items];
+    list.push(fresh(n));
+    return [first === list[0], rest.map((item) => list.indexOf(item)), items.next().done, [...list.keys()]];
+  },
+  otherReceiver({ list, map }, n) {
+    const [items, entries] = [[fresh(n)], new Map()];
+    map.set.call(entries, n, fresh(n));
+    return [
+      list.push.call(items, fresh(1)),
+      list.map.call(items, (item) => item.n),
+      entries.size,
+      list.map === list.map,
+    ];
+  },
+  twoLoops({ map }, n) {
+    const [one, other] = [map.values(), map.entries()];
+    const ahead = [one.next().value, one.next().value];
+    if (n % 2 === 0) map.set(n, fresh(n));
+    const seen = [...other].map(([key, record], at) => [
+      record === ahead[at],
+      n > 3 && record === map.get(key),
+      record.n++,
+    ]);
+    return [seen, [...one].map((record) => record.n++)];
+  },
+  reorder({ list }, n) {
+    const item = list[n];
+    if (item !== undefined && Reflect.deleteProperty(item, 'text')) item.text = '';
+  },
   freeze: ({ objects }) => Object.isFrozen(Object.freeze(objects)),
 };
 

@@ -5,6 +5,7 @@ import {
   type Edit,
   ENTRIES,
   entriesOf,
+  type Fields,
   isContainer,
   isEqual,
   isObject,
@@ -18,7 +19,7 @@ import {
   STATE_LIMIT,
   StorableCheck,
 } from '@flotilla/machine-format/internal';
-import type { EntriesOverlay } from './entries-overlay.js';
+import type { EntriesOverlay, Entry } from './entries-overlay.js';
 import { ItemsOverlay } from './items-overlay.js';
 
 /** The overlay behind each proxy of a draft. */
@@ -36,8 +37,6 @@ export interface Changes {
 
 /** A shorter string is replaced whole. It may be an id or a status that only happens to begin as the last one did. */
 const APPEND_FROM_LENGTH = 32;
-
-type Entry = readonly [key: unknown, value: unknown];
 
 /** The entries of a container after a run: those that may have changed in place, and those that left or came. */
 interface EntryChanges {
@@ -76,7 +75,10 @@ export class Comparison {
       return overlay instanceof ItemsOverlay ? this.#overlaidItems(overlay) : this.#entries(before, overlay);
     }
     if (kind === 'array') return this.#items(before as unknown[], after as unknown[]);
-    if (kind === 'object') checkFieldNames(after as object, this.#path);
+    if (kind === 'object') {
+      checkFieldNames(after as object, this.#path);
+      if (hasSameNames(before as Fields, after as Fields)) return this.#fields(before as Fields, after as Fields);
+    }
     const changes = entryChangesOf(before, after);
     return changes === undefined ? this.#compareWhole(before, after) : this.#entries(before, changes);
   }
@@ -105,6 +107,13 @@ export class Comparison {
     return copy;
   }
 
+  /** The usual case, and the only one for a record that was merely read. */
+  #fields(before: Fields, after: Fields): Patch | undefined {
+    const edits: Edit<string>[] = [];
+    for (const name in before) this.#addEdit(edits, name, before[name], after[name]);
+    return edits.length === 0 ? undefined : [ENTRIES, edits, [], []];
+  }
+
   #entries(container: unknown, changes: EntryChanges): Patch | undefined {
     const kind = kindOf(container);
     const before = entriesOf(container);
@@ -127,7 +136,7 @@ export class Comparison {
 
   /** Skips what is equal at both ends, so that an insertion or a removal does not count the items that it moves. */
   #items(before: readonly unknown[], after: readonly unknown[]): Patch | undefined {
-    if (before.length === after.length) return itemsPatch(this.#itemEdits(before, after.entries()), []);
+    if (before.length === after.length) return itemsPatch(this.#itemEdits(before, after), []);
     this.#check.expectItems(after.length - before.length);
     const shorter = Math.min(before.length, after.length);
     let head = 0;
@@ -140,32 +149,36 @@ export class Comparison {
     );
   }
 
-  #overlaidItems({ base, cells, runs }: ItemsOverlay): Patch | undefined {
-    const edits = this.#itemEdits(base, cells);
+  #overlaidItems(overlay: ItemsOverlay): Patch | undefined {
+    const { base, cells, touched, runs } = overlay;
+    const edits: Edit<number>[] = [];
+    for (const cell of touched) if (cell in cells) this.#addEdit(edits, cell, base[cell], cells[cell]);
     const splices: Splice[] = [];
     /** Where the last run of the base ended: in the new array, and in the base. */
     let [at, next] = [0, 0];
     let inserted: unknown[] = [];
     for (const { from, to } of [...runs, { from: base.length, to: base.length }]) {
       if (from > base.length) {
-        for (let cell = from; cell < to; cell++) inserted.push(cells.get(cell));
+        for (let cell = from; cell < to; cell++) inserted.push(overlay.insertedAt(cell));
         continue;
       }
       // An item that was popped, changed and pushed again keeps most of its content.
-      if (from === next + 1 && inserted.length === 1) edits.push(...this.#itemEdits(base, [[next, inserted[0]]]));
+      if (from === next + 1 && inserted.length === 1) this.#addEdit(edits, next, base[next], inserted[0]);
       else if (from > next || inserted.length > 0) splices.push(this.#splice(at, base.slice(next, from), inserted));
       [at, next, inserted] = [at + inserted.length + to - from, to, []];
     }
     return itemsPatch(edits, splices);
   }
 
-  #itemEdits(before: readonly unknown[], touched: Iterable<[number, unknown]>): Edit<number>[] {
+  #itemEdits(before: readonly unknown[], after: readonly unknown[]): Edit<number>[] {
     const edits: Edit<number>[] = [];
-    for (const [at, item] of touched) {
-      const patch = at < before.length ? this.#compareAt(at, before[at], item) : undefined;
-      if (patch !== undefined) edits.push([at, patch]);
-    }
+    for (let at = 0; at < before.length; at++) this.#addEdit(edits, at, before[at], after[at]);
     return edits;
+  }
+
+  #addEdit<Step extends number | string>(edits: Edit<Step>[], step: Step, before: unknown, after: unknown): void {
+    const patch = this.#compareAt(step, before, after);
+    if (patch !== undefined) edits.push([step, patch]);
   }
 
   #splice(at: number, removed: readonly unknown[], inserted: readonly unknown[]): Splice {
@@ -173,6 +186,13 @@ export class Comparison {
     for (const [offset, item] of inserted.entries()) this.#check.part(this.#path, at + offset, item);
     return [at, removed.length, Array.from(inserted, (item) => this.#taken(item))];
   }
+}
+
+function hasSameNames(before: Fields, after: Fields): boolean {
+  const names = Object.keys(after);
+  let at = 0;
+  for (const name in before) if (name !== names[at++]) return false;
+  return at === names.length;
 }
 
 function appendedText(before: unknown, after: unknown): string | undefined {

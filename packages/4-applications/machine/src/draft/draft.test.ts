@@ -100,6 +100,19 @@ test.each<[string, (state: typeof large) => unknown]>([
   expect([runs, encodeValue(patch).length < 64]).toEqual([2, true]);
 });
 
+test('a new integer key keeps the long texts of the other keys out of the patch', () => {
+  const texts: Record<number, string> = { 5: 'x'.repeat(9_000), 6: 'y'.repeat(9_000) };
+  expect(encodeValue(run(texts, (state) => void (state[1] = 'z')).patch).length).toBeLessThan(64);
+});
+
+test('fields that are named like those of Object.prototype are copied as data', () => {
+  const base = JSON.parse('{ "list": [{ "__proto__": { "n": 1 }, "constructor": { "n": 2 } }] }') as { list: object[] };
+  const before = text(base);
+  const { patch } = run(base, ({ list }) => Object.values(list[0]!).map((field: { n: number }) => field.n++));
+  expect(text(base)).toBe(before);
+  expect(JSON.stringify(applyPatch(base, patch!))).toBe('{"list":[{"__proto__":{"n":2},"constructor":{"n":3}}]}');
+});
+
 test('the words of an error cause no second run, and structuredClone stays the platform’s', () => {
   const seen: unknown[] = [];
   const code = (): never => {
@@ -114,6 +127,8 @@ test.each<[string, (state: typeof large) => unknown]>([
   ['state.map.get(7).n: a symbol', ({ map }) => void (map.get(7)!.n = Symbol('x') as never)],
   ['state.list[5000]: a function', ({ list }) => list.push(String as never)],
   ['state.fields: an object with a symbol', ({ fields }) => void Object.assign(fields, { [Symbol('x')]: 1 })],
+  ['state.list[7]: an object with a symbol', ({ list }) => void Object.assign(list[7]!, { [Symbol('x')]: 1 })],
+  ['state.list[7]: an instance of Error', ({ list }) => void Object.setPrototypeOf(list[7], Error.prototype)],
   ['contains itself', ({ map }) => void map.set(0, map as never)],
 ])('%s is refused in a large state too', (message, code) => {
   expect(() => run(large, code)).toThrow(message);

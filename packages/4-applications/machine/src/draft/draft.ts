@@ -1,9 +1,11 @@
-import { copyOf, isContainer, isLarge, isObject, kindOf } from '@flotilla/machine-format/internal';
+import { copyOf, isObject, kindOf } from '@flotilla/machine-format/internal';
+import { arrayProxy } from './array-proxy.js';
 import { type Changes, Comparison, type Overlays } from './comparison.js';
 import { EntriesOverlay } from './entries-overlay.js';
 import { collectionProxy, objectProxy } from './entries-proxies.js';
-import { arrayProxy, ItemsOverlay } from './items-overlay.js';
+import { ItemsOverlay } from './items-overlay.js';
 import type { OverlayHost } from './overlay.js';
+import { SmallCopier } from './small-copy.js';
 
 const CAUSES_MAX = 8;
 
@@ -17,6 +19,7 @@ const CAUSES_MAX = 8;
 export class Draft implements OverlayHost {
   readonly #base: object;
   readonly #overlays: Overlays = new Map();
+  readonly #copier = new SmallCopier();
   #state: unknown;
   #needsPlainCopy = false;
   #hasCollectionProxy = false;
@@ -62,9 +65,12 @@ export class Draft implements OverlayHost {
   }
 
   handOut(part: unknown): unknown {
+    return isObject(part) ? (this.#copier.copy(part) ?? this.#proxyOf(part)) : part;
+  }
+
+  #proxyOf(part: object): object {
     const kind = kindOf(part);
-    if (!isContainer(kind) || !isLarge(part)) return copyOf(part);
-    const overlay = Array.isArray(part) ? new ItemsOverlay(part, this) : new EntriesOverlay(part as object, this);
+    const overlay = Array.isArray(part) ? new ItemsOverlay(part, this) : new EntriesOverlay(part, this);
     const entriesProxy = kind === 'object' ? objectProxy : collectionProxy;
     const proxy = overlay instanceof ItemsOverlay ? arrayProxy(overlay, this) : entriesProxy(overlay, this);
     this.#overlays.set(proxy, overlay);

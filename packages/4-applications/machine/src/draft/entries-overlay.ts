@@ -1,16 +1,20 @@
 import { type Entries, entriesOf, isObject } from '@flotilla/machine-format/internal';
 import type { OverlayHost } from './overlay.js';
 
+export type Entry = readonly [key: unknown, value: unknown];
+
 /**
  * The changes to a large object, Map or Set, kept beside it. Its entries are those of the base, then the added ones.
  */
 export class EntriesOverlay implements Entries {
   readonly base: object;
-  /** The present values of the base's keys that were read or written. */
-  readonly touched: Map<unknown, unknown> = new Map();
   /** Keys of the base. One that was set again is also in `added`, since it has moved to the end. */
   readonly removed: Set<unknown> = new Set();
   readonly added: Map<unknown, unknown> = new Map();
+  /** The present values of the base's keys that were read or written, but for those in `#scanned`. */
+  readonly #touched = new Map<unknown, unknown>();
+  /** What the last scan has read. Most runs look none of it up again, and a Map would double the time of the scan. */
+  #scanned: Entry[] = [];
   readonly #entries: Entries;
   readonly #host: OverlayHost;
 
@@ -24,14 +28,23 @@ export class EntriesOverlay implements Entries {
     return this.#entries.size - this.removed.size + this.added.size;
   }
 
-  /** Like the iterator of a Map, it sees the changes that are made meanwhile. */
-  *keys(): Generator<unknown, void, undefined> {
+  /** The base's keys that were read or written, with their present values. */
+  get touched(): readonly Entry[] {
+    return [...this.#touched, ...this.#scanned];
+  }
+
+  /** Gives `itemOf` of each key. Like the iterator of a Map, it sees the changes that are made meanwhile. */
+  *items(itemOf: (key: unknown) => unknown): Generator<unknown, void, undefined> {
     for (const key of this.#entries.keys()) {
       // Such a key can itself be changed, and a patch cannot name it.
       if (isObject(key)) this.#host.needPlainCopy();
-      if (!this.removed.has(key)) yield key;
+      if (!this.#isRemoved(key)) yield itemOf(key);
     }
-    yield* this.added.keys();
+    for (const key of this.added.keys()) yield itemOf(key);
+  }
+
+  keys(): Iterable<unknown> {
+    return this.items((key) => key);
   }
 
   has(key: unknown): boolean {
@@ -40,24 +53,49 @@ export class EntriesOverlay implements Entries {
 
   get(key: unknown): unknown {
     if (!this.#isKept(key)) return this.added.get(key);
-    if (this.touched.has(key)) return this.touched.get(key);
+    const touched = this.#allTouched();
+    if (touched.has(key)) return touched.get(key);
     const value = this.#host.handOut(this.#entries.get(key));
-    if (isObject(value)) this.touched.set(key, value);
+    if (isObject(value)) touched.set(key, value);
     return value;
   }
 
+  /** Returns a faster `get` for the keys of one iteration. */
+  scanner(): (key: unknown) => unknown {
+    const scanned: Entry[] = [];
+    return (key) => {
+      if (this.#scanned !== scanned) {
+        this.#allTouched();
+        this.#scanned = scanned;
+      }
+      if (this.#touched.has(key) || this.added.has(key)) return this.get(key);
+      const value = this.#host.handOut(this.#entries.get(key));
+      if (isObject(value)) scanned.push([key, value]);
+      return value;
+    };
+  }
+
   set(key: unknown, value: unknown): void {
-    (this.#isKept(key) ? this.touched : this.added).set(key, value);
+    (this.#isKept(key) ? this.#allTouched() : this.added).set(key, value);
   }
 
   delete(key: unknown): boolean {
     if (!this.#isKept(key)) return this.added.delete(key);
-    this.touched.delete(key);
+    this.#allTouched().delete(key);
     this.removed.add(key);
     return true;
   }
 
+  #allTouched(): Map<unknown, unknown> {
+    if (this.#scanned.length > 0) for (const [key, value] of this.#scanned.splice(0)) this.#touched.set(key, value);
+    return this.#touched;
+  }
+
   #isKept(key: unknown): boolean {
-    return this.#entries.has(key) && !this.removed.has(key);
+    return this.#entries.has(key) && !this.#isRemoved(key);
+  }
+
+  #isRemoved(key: unknown): boolean {
+    return this.removed.size > 0 && this.removed.has(key);
   }
 }

@@ -1,8 +1,16 @@
 // Proxies that make an overlay look like the object, Map or Set that it stands for.
 import type { EntriesOverlay } from './entries-overlay.js';
-import { ordinaryProperty, type OverlayHost, refusingTraps } from './overlay.js';
+import {
+  type Imitations,
+  imitator,
+  type Method,
+  ordinaryProperty,
+  type OverlayHost,
+  refusingTraps,
+  resumable,
+} from './overlay.js';
 
-type Methods = Readonly<Record<PropertyKey, unknown>>;
+type Compute = (key: unknown) => unknown;
 
 export function objectProxy(overlay: EntriesOverlay, host: OverlayHost): object {
   const proxy: object = new Proxy(overlay.base, {
@@ -37,53 +45,50 @@ export function collectionProxy(overlay: EntriesOverlay, host: OverlayHost): obj
       if (name === 'size') return overlay.size;
       const original: unknown = Reflect.get(base, name);
       if (typeof original !== 'function' || name in Object.prototype) return original;
-      return methods[name] ?? host.needPlainCopy();
+      return methodFor(original as Method) ?? host.needPlainCopy();
     },
   });
-  const methods = methodsOf(overlay, proxy);
+  const methodFor = imitator(COLLECTION_METHODS, overlay, proxy);
   return proxy;
 }
 
-/** The methods of both Map and Set. The proxy offers only those that its base has on this runtime. */
-function methodsOf(overlay: EntriesOverlay, proxy: object): Methods {
-  const isSet = overlay.base instanceof Set;
-  const valueOf = (key: unknown): unknown => (isSet ? key : overlay.get(key));
-  const values = (): Iterable<unknown> => iteratorOf(overlay, valueOf);
-  const entries = (): Iterable<unknown> => iteratorOf(overlay, (key) => [key, valueOf(key)]);
-  const set = (key: unknown, value: unknown): object => {
-    overlay.set(key, value);
-    return proxy;
-  };
-  const getOrInsertComputed = (key: unknown, compute: (key: unknown) => unknown): unknown => {
-    if (!overlay.has(key)) overlay.set(key, compute(key));
-    return overlay.get(key);
-  };
-  return {
-    has: (key: unknown) => overlay.has(key),
-    get: valueOf,
-    set,
-    add: (key: unknown) => set(key, undefined),
-    getOrInsert: (key: unknown, value: unknown) => getOrInsertComputed(key, () => value),
-    getOrInsertComputed,
-    delete: (key: unknown) => overlay.delete(key),
-    clear() {
-      for (const key of overlay.keys()) overlay.delete(key);
-    },
-    forEach(visit: (value: unknown, key: unknown, collection: object) => void, thisArgument?: unknown) {
-      for (const key of overlay.keys()) visit.call(thisArgument, valueOf(key), key, proxy);
-    },
-    keys: () => iteratorOf(overlay, (key) => key),
-    values,
-    entries,
-    [Symbol.iterator]: isSet ? values : entries,
-  };
+/**
+ * The methods of both Map and Set. The proxy offers only those that its base has on this runtime. `Symbol.iterator` is
+ * the method `entries` of a Map, and `values` of a Set.
+ */
+const COLLECTION_METHODS: Imitations<EntriesOverlay> = {
+  has: (overlay, _, key: unknown) => overlay.has(key),
+  get: (overlay, _, key: unknown) => overlay.get(key),
+  set,
+  add: (overlay, proxy, key: unknown) => set(overlay, proxy, key, undefined),
+  getOrInsert: (overlay, _, key: unknown, value: unknown) => getOrInsert(overlay, key, () => value),
+  getOrInsertComputed: (overlay, _, key: unknown, compute: Compute) => getOrInsert(overlay, key, compute),
+  delete: (overlay, _, key: unknown) => overlay.delete(key),
+  clear(overlay) {
+    for (const key of overlay.keys()) overlay.delete(key);
+  },
+  forEach(overlay, proxy, visit: (value: unknown, key: unknown, collection: object) => void, self: unknown) {
+    const valueOf = valueReader(overlay);
+    for (const key of overlay.keys()) visit.call(self, valueOf(key), key, proxy);
+  },
+  keys: (overlay) => resumable(overlay.items((key) => key)),
+  values: (overlay) => resumable(overlay.items(valueReader(overlay))),
+  entries(overlay) {
+    const valueOf = valueReader(overlay);
+    return resumable(overlay.items((key) => [key, valueOf(key)]));
+  },
+};
+
+function valueReader(overlay: EntriesOverlay): (key: unknown) => unknown {
+  return overlay.base instanceof Set ? (key) => key : overlay.scanner();
 }
 
-/** Like the iterator of a Map, it can be continued after a loop has left it. */
-function iteratorOf(overlay: EntriesOverlay, itemOf: (key: unknown) => unknown): Iterable<unknown> {
-  return Object.defineProperty(itemsOf(overlay, itemOf), 'return', { value: undefined });
+function set(overlay: EntriesOverlay, proxy: object, key: unknown, value: unknown): object {
+  overlay.set(key, value);
+  return proxy;
 }
 
-function* itemsOf(overlay: EntriesOverlay, itemOf: (key: unknown) => unknown): Generator<unknown, void, undefined> {
-  for (const key of overlay.keys()) yield itemOf(key);
+function getOrInsert(overlay: EntriesOverlay, key: unknown, compute: Compute): unknown {
+  if (!overlay.has(key)) overlay.set(key, compute(key));
+  return overlay.get(key);
 }

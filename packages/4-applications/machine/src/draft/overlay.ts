@@ -22,3 +22,37 @@ export function refusingTraps(host: OverlayHost): ProxyHandler<object> {
 export function ordinaryProperty(value: unknown): PropertyDescriptor {
   return { value, writable: true, enumerable: true, configurable: true };
 }
+
+export type Method = (this: unknown, ...args: unknown[]) => unknown;
+
+/** Replacements for built-in methods, by their names. Each gets an overlay and its proxy before the arguments. */
+export type Imitations<Overlay> = Readonly<
+  Record<string, (overlay: Overlay, proxy: object, ...args: never[]) => unknown>
+>;
+
+/**
+ * Returns a function that gives the proxy's method in place of a built-in one, or undefined if there is no imitation.
+ * On any other receiver than the proxy, that method is the built-in one.
+ */
+export function imitator<Overlay>(
+  imitations: Imitations<Overlay>,
+  overlay: Overlay,
+  proxy: object,
+): (builtIn: Method) => Method | undefined {
+  const methods = new Map<Method, Method>();
+  return (builtIn) => {
+    const known = methods.get(builtIn);
+    if (known !== undefined || !Object.hasOwn(imitations, builtIn.name)) return known;
+    const imitation = imitations[builtIn.name] as (overlay: Overlay, proxy: object, ...args: unknown[]) => unknown;
+    const method: Method = function (...args) {
+      return this === proxy ? imitation(overlay, proxy, ...args) : builtIn.apply(this, args);
+    };
+    methods.set(builtIn, method);
+    return method;
+  };
+}
+
+/** Like a built-in iterator, the result can be continued after a loop has left it. */
+export function resumable(items: Generator<unknown, void, undefined>): Iterable<unknown> {
+  return Object.defineProperty(items, 'return', { value: undefined });
+}

@@ -46,7 +46,8 @@ export class ByteWriter {
   }
 
   #grow(needed: number): void {
-    const capacity = Math.max(needed, this.#bytes.length * 2, 16);
+    // Long bytes are often followed by a few numbers, which must not double the array.
+    const capacity = Math.max(needed + ((needed >>> 16) << 8), this.#bytes.length * 2, 16);
     const grown = this.#mayShare && capacity <= SHARED_BYTES / 2 ? sharedRange(capacity) : new Uint8Array(capacity);
     if (this.#length > 0) grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;

@@ -10,12 +10,15 @@ import type { TenantPaths } from './tenant-paths.js';
 export interface PageWrite {
   readonly keptPages: number;
   readonly pages: number;
+  /** Their buffer is used again after the write, so whoever keeps them must copy them. */
   readonly changes: Uint8Array;
 }
 
-const PAGE = new Uint8Array(PAGE_BYTES);
-const CHECKSUM = new DataView(new ArrayBuffer(CHECKSUM_BYTES));
-const CHECKSUM_AS_BYTES = new Uint8Array(CHECKSUM.buffer);
+/** So many adjacent pages share one write. */
+const RUN_PAGES_MAX = 64;
+const RUN = new Uint8Array(RUN_PAGES_MAX * PAGE_BYTES);
+const CHECKSUMS = new DataView(new ArrayBuffer(RUN_PAGES_MAX * CHECKSUM_BYTES));
+const CHECKSUMS_AS_BYTES = new Uint8Array(CHECKSUMS.buffer);
 
 /**
  * Writes changes into a tenant's files, without a sync. They may hold any mixture of later changes: once those are
@@ -34,13 +37,21 @@ export function writePages(
     if (checksums !== undefined) checksums.resize(pages * CHECKSUM_BYTES);
     else if (keptPages === 0 || keptPages > SMALL_PAGES_MAX) disk.remove(paths.checksums);
   }
+  let [first, count] = [0, 0];
+  const flush = (): void => {
+    if (count === 0) return;
+    file.write((first - 1) * PAGE_BYTES, RUN.subarray(0, count * PAGE_BYTES));
+    checksums?.write((first - 1) * CHECKSUM_BYTES, CHECKSUMS_AS_BYTES.subarray(0, count * CHECKSUM_BYTES));
+    count = 0;
+  };
   for (const { page, checksum, patch } of changedPagesOf(changes)) {
     invariant(page <= pages, 'a change writes no page beyond the size that it gives its file');
-    const position = (page - 1) * PAGE_BYTES;
-    patch(readPages(page > keptPages ? undefined : file, page, PAGE));
-    checked(page, crc32c(PAGE) === checksum);
-    file.write(position, PAGE);
-    CHECKSUM.setUint32(0, checksum, true);
-    checksums?.write((page - 1) * CHECKSUM_BYTES, CHECKSUM_AS_BYTES);
+    if (count === RUN_PAGES_MAX || page !== first + count) flush();
+    if (count === 0) first = page;
+    const bytes = RUN.subarray(count * PAGE_BYTES, (count + 1) * PAGE_BYTES);
+    patch(readPages(page > keptPages ? undefined : file, page, bytes));
+    checked(page, crc32c(bytes) === checksum);
+    CHECKSUMS.setUint32(count++ * CHECKSUM_BYTES, checksum, true);
   }
+  flush();
 }

@@ -12,6 +12,8 @@ import { checkOpen, type TenantReplica } from '../replica/tenant-replica.js';
 export const STEP_PAGES = 128;
 
 const PAGE = new Uint8Array(PAGE_BYTES);
+/** For the pieces that nobody reads. */
+const UNREAD = new Uint8Array(STEP_PAGES * PAGE_BYTES);
 
 /**
  * Reads the file of a tenant in steps, as of its first step. A page that is about to change before its turn is read
@@ -82,7 +84,9 @@ export class FileReading implements Disposable {
   }
 
   #read(file: DiskFile, count: number): Uint8Array {
-    const bytes = readPages(file, this.#next, new Uint8Array(count * PAGE_BYTES));
+    const length = count * PAGE_BYTES;
+    const bytes = this.#asidePath === undefined ? UNREAD.subarray(0, length) : new Uint8Array(length);
+    readPages(file, this.#next, bytes);
     for (let at = 0; at < bytes.length; at += PAGE_BYTES, this.#next++) {
       const page = bytes.subarray(at, at + PAGE_BYTES);
       const hasChanged = this.#changed.has(this.#next);

@@ -48,7 +48,8 @@ export async function replaceFile(
   let [writes, keptBytes]: [Writes, number] = [[], 0];
   const watch = replica.watch(key, (write) => {
     keptBytes += write?.changes.length ?? 0;
-    writes.push(keptBytes > KEPT_BYTES_MAX ? undefined : write);
+    const isKept = write !== undefined && keptBytes <= KEPT_BYTES_MAX;
+    writes.push(isKept ? { ...write, changes: new Uint8Array(write.changes) } : undefined);
   });
   const ask = (question: CopyQuestion): Promise<CopyStep> => {
     if (question.step === undefined)

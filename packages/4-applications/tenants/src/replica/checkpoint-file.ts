@@ -1,7 +1,7 @@
 // checkpoint = u32 CRC32C of the rest, u8 version, the fields of `Checkpoint`, a snapshot of the store
 //
 // The store may be large, so it is read and written in pieces, and other work runs between them.
-import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/bytes';
 import { blob, type Codec, convert, encode, list, mapOf, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { FlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, QUALIFIED_KEY } from '@flotilla/protocol/internal';
@@ -60,7 +60,7 @@ export async function readCheckpoint(
   using file = disk.open(path);
   if (file === undefined) return undefined;
   let checksum = 0;
-  for await (const piece of piecesOf(file, CHECKSUM_BYTES, pause)) checksum = crc32c(piece, checksum);
+  for await (const piece of piecesOf(file, CHECKSUM_BYTES, pause)) checksum = bulkCrc32c(piece, checksum);
   const stored = new ByteReader(readOrZeros(file, 0, new Uint8Array(CHECKSUM_BYTES))).u32();
   if (file.size <= CHECKSUM_BYTES || stored !== checksum) throw damaged(path, 'its checksum is wrong');
   const { checkpoint, end } = readFields(file);
@@ -108,7 +108,7 @@ export async function writeCheckpoint(
     let [position, checksum] = [CHECKSUM_BYTES, 0];
     const flush = (): void => {
       file.write(position, writer.view());
-      [position, checksum] = [position + writer.length, crc32c(writer.view(), checksum)];
+      [position, checksum] = [position + writer.length, bulkCrc32c(writer.view(), checksum)];
       writer.truncate(0);
     };
     for await (const chunk of store) {

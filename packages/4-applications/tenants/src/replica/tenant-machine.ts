@@ -92,7 +92,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   get wantsCheckpoint(): boolean {
-    return this.replica?.large.hasEndedFiles === true;
+    return this.replica?.large.outweigh(this.bytes) === true;
   }
 
   get wantsShortLog(): boolean {

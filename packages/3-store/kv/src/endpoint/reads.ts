@@ -113,8 +113,14 @@ export class Reads implements ReadSink {
       return proceed(toFlotillaError(error));
     }
     const ready = (): void => this.#afterExpiry({ group, command, bytes: bytes.length, isStale }, proceed);
-    if (isStale) ready();
+    if (isStale || this.#readsPast(group, command)) ready();
     else node.submitRead(group, { ready, failed: (_slot, error) => proceed(error) }, 0);
+  }
+
+  /** What a replica has applied never changes, so a later page needs no read index. Listings also look at the present. */
+  #readsPast(group: number, { operation }: Command): boolean {
+    if (operation.kind !== 'range' || operation.revision === 0 || operation.listing !== undefined) return false;
+    return operation.revision <= (this.#context.groups.machine(group)?.store.revision ?? 0);
   }
 
   #checked(requester: Requester, { id, group, command: bytes, decoded, consistency }: GatedRead, begun: number): Read {

@@ -66,6 +66,25 @@ function put() {
   return outcome((writer) => writer.propose(++lastId, 1, encodeSessionEnvelope({ kind: 'bare', command })));
 }
 
+test('a read of many groups asks the quorum, unless it is of a revision that the leader has applied', async () => {
+  serve();
+  const asksQuorum = async (revision: number, more = {}): Promise<boolean> => {
+    const [before, operation] = [node.reads, rangeOperation(ALL_KEYS, more)];
+    const reads = [{ group: 1, splits: 0, revision, isCompacted: false }];
+    const command = encodeCommand({ keyspace: 0, operation });
+    expect(await outcome((writer) => writer.mergedRead(++lastId, reads, 'linearizable', command))).toEqual({});
+    return node.reads > before;
+  };
+  const listing = { of: 'instances', within: { key: utf8('_machine/{'), end: utf8('_machine/|') } };
+  const asked = [
+    await asksQuorum(0),
+    await asksQuorum(1),
+    await asksQuorum(2),
+    await asksQuorum(1, { listing, keysOnly: true }),
+  ];
+  expect(asked).toEqual([true, false, true, true]);
+});
+
 describe('a group without a quorum', () => {
   test('refuses writes, linearizable reads and admin changes with QuorumLost and the voter counts', async () => {
     serve();

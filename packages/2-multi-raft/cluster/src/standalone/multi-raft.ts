@@ -249,9 +249,14 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown,
    * ConnectionClosed, Aborted or Shutdown.
    */
-  async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
-    const own = checkedProposal(command, options, TIMED);
-    return await this.runningParts().leader.propose(group, own, options);
+  propose(group: number, command: Uint8Array, options?: ProposeOptions): Promise<Proposed> {
+    // An async function would cost each proposal a second promise.
+    try {
+      const own = checkedProposal(command, options, TIMED);
+      return this.runningParts().leader.propose(group, own, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   /**

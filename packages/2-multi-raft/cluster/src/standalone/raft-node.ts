@@ -175,7 +175,7 @@ export class RaftNode extends StandaloneNode {
    * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed,
    * GroupStopped, Aborted or Shutdown; `outcome` says whether the command may still be applied.
    */
-  async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
+  async propose(command: Uint8Array, options?: ProposeOptions): Promise<Submitted> {
     const own = checkedProposal(command, options, TIMED);
     return this.#submitted(await this.runningParts().leader.propose(GROUP, this.#entry(own), options));
   }

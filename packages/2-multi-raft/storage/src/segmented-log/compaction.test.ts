@@ -142,6 +142,8 @@ describe('compaction', () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
+    // A compaction reads only the segments that have live records.
+    await engine.append([{ group: 2, entries: entriesOf(1, 1, 1, 10) }]);
     let release = (): void => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
     files.onCall = ({ operation }) => (operation === 'readAt' ? { kind: 'wait', until: held } : undefined);
@@ -220,6 +222,13 @@ describe('planning a compaction', () => {
     expect(planned([[10], [0], [0], [95_000]])).toBe(3);
     expect(planned([[99_000], [99_000], [0], [0], [0]])).toBe(5);
     expect(planned([[20_000, 'compacted'], [0]])).toBe(2);
+  });
+  test('the youngest segment waits until little of it is live', () => {
+    expect([planned([[0], [20_000]]), planned([[0], [5_000]]), planned([[0], [20_000], [0]])]).toEqual([
+      undefined,
+      2,
+      3,
+    ]);
   });
   test('on a full disk, any gain justifies a compaction', () => {
     expect(planned([[70_000], [10_000], [90_000], [90_000]])).toBe(2);

@@ -11,6 +11,11 @@ import { SegmentReader } from './segment-reader.js';
 import type { Segment } from './segment.js';
 
 const PIECE_BYTES = 256 * 1024;
+/**
+ * The youngest sealed segment waits while more of it is live. The next snapshots will cut its entries, and a segment
+ * without live records need not even be read.
+ */
+const YOUNGEST_LIVE_SHARE = 1 / 16;
 
 /** Segments from the beginning of the log that one compacted segment will replace. */
 export interface CompactionPlan {
@@ -43,6 +48,7 @@ export function planCompaction(
     held += last.capacityBytes;
     live += last.liveBytes;
     if (count === 1 && last.header.state === 'compacted' && 2 * live > last.baselineLiveBytes) continue;
+    if (count === sealed.length && !isDiskFull && last.liveBytes > YOUNGEST_LIVE_SHARE * segmentBytes) continue;
     const gain = held - Math.max(segmentBytes, live + SECTOR_BYTES);
     if (gain < (isDiskFull ? 1 : segmentBytes) || (!isDiskFull && live > gain)) continue;
     // Rewritten data counts twice, since much of the data in younger segments will soon be dead anyway.

@@ -11,6 +11,7 @@ import {
   type Rules,
   SIGNAL,
 } from '@flotilla/errors/internal';
+import { copyIntoBlock } from './command-blocks.js';
 
 const WAIT_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const UNTIMED: KnownOptions = { call: 'a call that waits without a timeout', names: ['signal'] };
@@ -49,9 +50,9 @@ export function checkedCopy(argument: string, bytes: Uint8Array): Uint8Array {
 
 /** Checks a command and the options of its proposal. Returns a copy of the command. @throws InvalidArgument */
 export function checkedProposal(command: Uint8Array, options: unknown, known: KnownOptions = UNTIMED): Uint8Array {
-  const copy = checkedCopy('command', command);
+  check('command', command, BYTES);
   if (options !== undefined) checkWait(options, { call: known.call, names: known.names, refused: PROPOSAL_REFUSES });
-  return copy;
+  return copyIntoBlock(command);
 }
 
 /** Checks that a state machine has its methods. Some are first called hours after the start. @throws InvalidArgument */

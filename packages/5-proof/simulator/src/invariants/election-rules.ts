@@ -24,10 +24,19 @@ export const electionSafety: InvariantFactory = defineInvariant('election-safety
 /**
  * A node votes for one candidate per term, including itself and across restarts (Raft paper, section 5.2). Votes are
  * counted on the wire.
+ *
+ * An old copy of a disk forgets the node's own campaigns. If no peer has voted in such a campaign, nobody can tell the
+ * node of it. That vote does not count, since its candidate has ended and can win no election.
  */
-export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term', ({ onReplica, fail }) => {
+export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term', ({ on, onReplica, fail }) => {
   /** By group, voter and term. */
   const candidates = new Map<string, number>();
+  /** The computer of each campaign in which no peer has voted, by group, candidate and term. */
+  const unanswered = new Map<string, string>();
+  on('node-ended', ({ node, how }) => {
+    if (how !== 'put-back') return;
+    for (const [key, computer] of unanswered) if (computer === node && unanswered.delete(key)) candidates.delete(key);
+  });
   onReplica('message-leaves', (replica, { message }) => {
     const candidate = candidateOf(message);
     if (candidate === NO_NODE) return;
@@ -37,6 +46,8 @@ export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term',
     if (other !== candidate) {
       fail(`${replica.toString()} votes in term ${term} for ${candidate}, and has voted for ${other}`);
     }
+    if (candidate !== from) unanswered.delete(`${replica.group.id}/${candidate}/${term}`);
+    else if (!candidates.has(key)) unanswered.set(key, replica.computer.name);
     candidates.set(key, candidate);
   });
 });

@@ -28,4 +28,19 @@ describe('one vote per term, as sent on the wire', () => {
     const c = cluster().leaves(1, { type: MessageType.Vote, to: 2, term: 2 });
     expect(() => votes(c, 1, 3, 2)).toThrow(/^one-vote-a-term: .* for 3, and has voted for 1/);
   });
+
+  describe('after a start from an old copy of the disk', () => {
+    const campaign = (): SyntheticCluster => cluster().leaves(1, { type: MessageType.Vote, to: 2, term: 2 });
+    const putBack = (c: SyntheticCluster): SyntheticCluster => c.ends(1, 'put-back').starts(1).opens(1);
+
+    test('accepts that a campaign is forgotten in which no peer has voted, but not at an ordinary restart', () => {
+      expect(() => votes(putBack(campaign()), 1, 3, 2)).not.toThrow();
+      expect(() => votes(campaign().restarts(1), 1, 3, 2)).toThrow(/^one-vote-a-term: /);
+    });
+
+    test('detects a forgotten vote for a peer, and a forgotten campaign in which a peer has voted', () => {
+      expect(() => votes(putBack(votes(cluster(), 1, 2, 2)), 1, 3, 2)).toThrow(/^one-vote-a-term: /);
+      expect(() => votes(putBack(votes(campaign(), 2, 1, 2)), 1, 3, 2)).toThrow(/^one-vote-a-term: /);
+    });
+  });
 });

@@ -10,8 +10,8 @@ type Bounds = Pick<CompositeRange, 'low' | 'high'>;
 const AFTER_MACHINES = /* @__PURE__ */ (() => `${STORED_MACHINES.slice(0, -1)}0`)();
 
 /**
- * Counts the keys of a range at a revision without visiting them: the index knows how many are live now, and the history
- * says which were created or deleted since. The caller keeps the revision pinned between steps.
+ * Counts the keys of a range at a revision without visiting them: the index knows how many are live now, and the
+ * history says which were created or deleted since. The caller keeps the revision pinned between steps.
  */
 export class KeyCount {
   /** Final once `advance` has returned true. */

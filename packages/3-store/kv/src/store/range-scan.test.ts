@@ -48,7 +48,7 @@ test('an incremental scan with interleaved writes returns the same as an atomic 
   );
 });
 
-test('a count without a walk is that of the walk, also for an earlier revision, and during writes and splits', () => {
+test('a count without a walk is that of the walk, also for an earlier revision, and during writes and splits', async () => {
   const keys = ['A', '_machine', '_machine/', '_machine/a', '_machine0', 'a', 'b', 'c', 'd', 'e'];
   const anyKey = fc.constantFrom(...keys.map(utf8Encode));
   const anyChange = fc.tuple(anyKey, fc.constantFrom('put', 'put', 'put', 'expiring', 'delete', 'delete', 'split'));
@@ -61,7 +61,7 @@ test('a count without a walk is that of the walk, also for an earlier revision, 
     sortOrder: fc.constantFrom('ascend', 'descend'),
   });
   const anyHiding = fc.record({ machines: fc.boolean(), due: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(anyChanges, anyChanges, anyChanges, anyRead, anyHiding, (before, since, between, read, hides) => {
       const store = new KvStore();
       const change = ([bytes, how]: (typeof before)[number], maySplit = true): void => {

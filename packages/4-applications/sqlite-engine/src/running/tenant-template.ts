@@ -1,6 +1,6 @@
-// A new tenant begins as a copy of a database that has run the migrations, so its creation does not get slower with each
-// deploy. Each tenant must get its own times and random values, so the template ends before the first migration that
-// reads the clock or draws a number. The tenant runs the rest itself.
+// A new tenant begins as a copy of a database that has run the migrations, so its creation does not get slower with
+// each deploy. Each tenant must get its own times and random values, so the template ends before the first migration
+// that reads the clock or draws a number. The tenant runs the rest itself.
 import { PAGE_BYTES } from '@flotilla/tenants/internal';
 import { ScratchConnection } from '../files/scratch-connection.js';
 import type { Committed } from '../files/wal-frames.js';

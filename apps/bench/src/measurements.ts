@@ -1,6 +1,7 @@
 import { FRESH_CLIENTS } from './applications/fresh-clients-command.js';
 import { ROUND_TRIPS } from './applications/round-trips-command.js';
 import { FAILOVER } from './failover/failover-command.js';
+import { FEATURES } from './features/features-command.js';
 import type { Measurement } from './figures/measurement.js';
 import { GROUPS } from './groups/groups-command.js';
 import { DATA } from './puts/data-command.js';
@@ -19,4 +20,5 @@ export const MEASUREMENTS: readonly Measurement[] = [
   FAILOVER,
   APPLICATION,
   SPLITS,
+  FEATURES,
 ];

@@ -3,6 +3,9 @@ import type { OverlayHost } from './overlay.js';
 
 export type Entry = readonly [key: unknown, value: unknown];
 
+/** Makes an item of an iteration. For a key of a Map's base, it gets the base's value, which saves a lookup. */
+export type Reader = (key: unknown, stored: unknown) => unknown;
+
 /**
  * The changes to a large object, Map or Set, kept beside it. Its entries are those of the base, then the added ones.
  */
@@ -34,13 +37,15 @@ export class EntriesOverlay implements Entries {
   }
 
   /** Gives `itemOf` of each key. Like the iterator of a Map, it sees the changes that are made meanwhile. */
-  *items(itemOf: (key: unknown) => unknown): Generator<unknown, void, undefined> {
+  *items(itemOf: Reader): Generator<unknown, void, undefined> {
+    const values = this.base instanceof Map ? this.base.values() : undefined;
     for (const key of this.#entries.keys()) {
       // Such a key can itself be changed, and a patch cannot name it.
       if (isObject(key)) this.#host.needPlainCopy();
-      if (!this.#isRemoved(key)) yield itemOf(key);
+      const stored: unknown = values?.next().value;
+      if (!this.#isRemoved(key)) yield itemOf(key, stored);
     }
-    for (const key of this.added.keys()) yield itemOf(key);
+    for (const key of this.added.keys()) yield itemOf(key, undefined);
   }
 
   keys(): Iterable<unknown> {
@@ -60,16 +65,17 @@ export class EntriesOverlay implements Entries {
     return value;
   }
 
-  /** Returns a faster `get` for the keys of one iteration. */
-  scanner(): (key: unknown) => unknown {
+  /** Returns a faster `get` for one iteration over a Map. */
+  scanner(): Reader {
     const scanned: Entry[] = [];
-    return (key) => {
+    return (key, stored) => {
       if (this.#scanned !== scanned) {
         this.#allTouched();
         this.#scanned = scanned;
       }
-      if (this.#touched.has(key) || this.added.has(key)) return this.get(key);
-      const value = this.#host.handOut(this.#entries.get(key));
+      const mayDiffer = this.#touched.size + this.added.size > 0;
+      if (mayDiffer && (this.#touched.has(key) || this.added.has(key))) return this.get(key);
+      const value = this.#host.handOut(stored);
       if (isObject(value)) scanned.push([key, value]);
       return value;
     };

@@ -1,5 +1,5 @@
 // Proxies that make an overlay look like the object, Map or Set that it stands for.
-import type { EntriesOverlay } from './entries-overlay.js';
+import type { EntriesOverlay, Entry, Reader } from './entries-overlay.js';
 import {
   type Imitations,
   imitator,
@@ -68,18 +68,19 @@ const COLLECTION_METHODS: Imitations<EntriesOverlay> = {
     for (const key of overlay.keys()) overlay.delete(key);
   },
   forEach(overlay, proxy, visit: (value: unknown, key: unknown, collection: object) => void, self: unknown) {
-    const valueOf = valueReader(overlay);
-    for (const key of overlay.keys()) visit.call(self, valueOf(key), key, proxy);
+    for (const [key, value] of entries(overlay) as Iterable<Entry>) visit.call(self, value, key, proxy);
   },
   keys: (overlay) => resumable(overlay.items((key) => key)),
   values: (overlay) => resumable(overlay.items(valueReader(overlay))),
-  entries(overlay) {
-    const valueOf = valueReader(overlay);
-    return resumable(overlay.items((key) => [key, valueOf(key)]));
-  },
+  entries,
 };
 
-function valueReader(overlay: EntriesOverlay): (key: unknown) => unknown {
+function entries(overlay: EntriesOverlay): Iterable<unknown> {
+  const valueOf = valueReader(overlay);
+  return resumable(overlay.items((key, stored) => [key, valueOf(key, stored)]));
+}
+
+function valueReader(overlay: EntriesOverlay): Reader {
   return overlay.base instanceof Set ? (key) => key : overlay.scanner();
 }
 

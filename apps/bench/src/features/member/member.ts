@@ -93,9 +93,15 @@ answerCalls<MemberProcess>({
     repeat(count, (number) => application.machine(database).of(`${prefix}-${number}`, PATIENT).add(), CREATORS),
   readRows: async (key, rows, calls) =>
     rows * (await repeat(calls, () => application.machine('team').of(key).last(rows))),
-  copyOut: async (key, path) => void (await application.machine('team').copyTo(path, { key })),
-  copyIn: async (key, path) => void (await application.machine('team').copyFrom(path, { key })),
-  migrateAll: async () => void (await application.machine('moving').migrateAll()),
+  async copyOut(key, path) {
+    await application.machine('team').copyTo(path, { key });
+  },
+  async copyIn(key, path) {
+    await application.machine('team').copyFrom(path, { key });
+  },
+  async migrateAll() {
+    await application.machine('moving').migrateAll();
+  },
   async split() {
     await member.node.split(1, { vshards: Array.from({ length: FIRST_LEAVING }, (_, at) => FIRST_LEAVING + at) });
   },

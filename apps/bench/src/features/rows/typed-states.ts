@@ -24,7 +24,9 @@ function onList(name: string, floor: Job, work: (trial: Trial) => Promise<number
     async prepare(trial) {
       const lists = listsOf(trial.cluster);
       await fillInSteps(trial.size, (from, to) => lists.of(trial.name).fill(to - from));
-      trial.cleanup.defer(async () => void (await lists.remove(trial.name)));
+      trial.cleanup.defer(async () => {
+        await lists.remove(trial.name);
+      });
       return () => work(trial);
     },
   };

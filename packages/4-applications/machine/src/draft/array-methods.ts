@@ -32,7 +32,10 @@ const SCANNING: Imitations<ItemsOverlay> = {
   },
   filter(overlay, array, visit: Visit, self: unknown) {
     const kept: unknown[] = [];
-    scan(overlay, array, visit, self, (result, item) => void (result && kept.push(item)));
+    scan(overlay, array, visit, self, (result, item) => {
+      if (result) kept.push(item);
+      return false;
+    });
     return kept;
   },
   map(overlay, array, visit: Visit, self: unknown) {

@@ -38,7 +38,3 @@ export interface Feature extends Job {
   /** Each trial gets a new cluster with these settings, and none warms up. Otherwise the rows share one cluster. */
   readonly ownCluster?: Settings;
 }
-
-export const MIB: number = 2 ** 20;
-/** For calls that move much data. */
-export const PATIENT = { timeoutMs: 90_000 } as const;

@@ -2,8 +2,9 @@
 import { closeSync, copyFileSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { Subprocess } from '@flotilla/fleet';
-import { type Job, MIB, type Trial } from './feature.js';
-import { CALLERS, fillMib, issuesOf, VALUE } from './inputs.js';
+import { CALLERS, MIB } from './amounts.js';
+import type { Job, Trial } from './feature.js';
+import { fillMib, issuesOf, VALUE } from './inputs.js';
 import { commands, migrationsOf, queries } from './member/database-code.js';
 import { repeat } from './repeat.js';
 

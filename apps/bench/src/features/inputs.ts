@@ -1,15 +1,13 @@
 // The data that several rows and floors use.
 import type { Instances, Tenants } from 'flotilla';
+import { PATIENT } from './amounts.js';
 import type { Cluster } from './cluster.js';
-import { PATIENT } from './feature.js';
 import type * as database from './member/database-code.js';
 import type { list } from './member/typed-code.js';
 
 type Team = typeof database & { readonly migrations: string[] };
 
 export const VALUE: string = 'v'.repeat(100);
-/** The calls in flight, where a row makes many at once. */
-export const CALLERS = 64;
 
 export function issuesOf(count: number): database.Issue[] {
   return Array.from({ length: count }, (_, number) => ({ owner: number % 50, title: `Title ${number}`, body: VALUE }));

@@ -1,7 +1,7 @@
 // A member of any build, as a child process of the benchmark. It makes the calls of the interface `member`.
 import type { BytesMember } from 'flotilla';
 import { answerCalls, cpuSeconds } from '../../processes/remote.js';
-import { PATIENT } from '../feature.js';
+import { CALLERS, PATIENT } from '../amounts.js';
 import { type Library, libraryIn } from '../library.js';
 import { startProfile, type StopProfile } from '../profile.js';
 import { drain, repeat } from '../repeat.js';
@@ -48,7 +48,6 @@ export interface MemberProcess {
 export type CounterUse = 'call' | 'call with an idempotency key' | 'query';
 
 const CREATORS = 12;
-const CALLERS = 64;
 /** Half of the 1,024 vShards. */
 const FIRST_LEAVING = 512;
 /** Neither an election on a busy computer nor a split that nobody has asked for shall fall into a row. */

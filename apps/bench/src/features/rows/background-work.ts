@@ -1,7 +1,8 @@
 // Timers and messages, of typed machines and of tenants.
 import { setTimeout as delay } from 'node:timers/promises';
+import { PATIENT } from '../amounts.js';
 import type { Cluster } from '../cluster.js';
-import { type Feature, PATIENT } from '../feature.js';
+import type { Feature } from '../feature.js';
 import { PUTS } from '../floors.js';
 import { listsOf, teamsOf } from '../inputs.js';
 import { repeat } from '../repeat.js';

@@ -1,8 +1,8 @@
 import type { Instances } from 'flotilla';
+import { CALLERS } from '../amounts.js';
 import type { Cluster } from '../cluster.js';
 import type { Feature, Job } from '../feature.js';
 import { GET, PUTS, SELECT } from '../floors.js';
-import { CALLERS } from '../inputs.js';
 import type { order } from '../member/typed-code.js';
 import { drain, repeat } from '../repeat.js';
 

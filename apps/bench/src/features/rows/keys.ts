@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises';
+import { CALLERS } from '../amounts.js';
 import type { Feature, Job, Trial, Work } from '../feature.js';
 import { DELETE, GET, INSERT, NODE, PUT, PUTS, SELECT, WRITE } from '../floors.js';
-import { CALLERS, VALUE } from '../inputs.js';
+import { VALUE } from '../inputs.js';
 import { drain, repeat } from '../repeat.js';
 
 const RANGE = { input: 'keys', sizes: [2_000, 50_000] } as const;

@@ -1,7 +1,8 @@
 // Restarts, deploys, backups and splits. Each trial has a cluster of its own, which holds nothing but its input.
 import { stat } from 'node:fs/promises';
+import { MIB } from '../amounts.js';
 import type { Cluster } from '../cluster.js';
-import { type Feature, MIB } from '../feature.js';
+import type { Feature } from '../feature.js';
 import { ALTER, COPY, creation, NODE, OPEN } from '../floors.js';
 import { fillTenant, teamsOf } from '../inputs.js';
 import { repeat } from '../repeat.js';

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
+import { PATIENT } from '../amounts.js';
 import type { Cluster } from '../cluster.js';
-import { type Feature, PATIENT, type Trial } from '../feature.js';
+import type { Feature, Trial } from '../feature.js';
 import { COPY, creation, GET, INSERT, INSERT_MIB, SELECT } from '../floors.js';
 import { fillTenant, issuesOf, teamsOf, VALUE } from '../inputs.js';
 import { drain, repeat } from '../repeat.js';

@@ -117,7 +117,7 @@ export class Reads implements ReadSink {
     else node.submitRead(group, { ready, failed: (_slot, error) => proceed(error) }, 0);
   }
 
-  /** What a replica has applied never changes, so a later page needs no read index. Listings also look at the present. */
+  /** What a replica has applied never changes, so a later page needs no read index. Listings also read the present. */
   #readsPast(group: number, { operation }: Command): boolean {
     if (operation.kind !== 'range' || operation.revision === 0 || operation.listing !== undefined) return false;
     return operation.revision <= (this.#context.groups.machine(group)?.store.revision ?? 0);

@@ -82,7 +82,10 @@ export class LargeChanges {
     return true;
   }
 
-  /** Takes the next chunk of an unfinished tenant. Its `changes` are valid until the next call; it has none if its file is damaged. */
+  /**
+   * Takes the next chunk of an unfinished tenant. Its `changes` are valid until the next call. It has none if its file
+   * is damaged.
+   */
   takeChunk(key: string): { readonly keptPages: number; readonly changes: Uint8Array | undefined } | undefined {
     const known = this.#byKey.get(key);
     if (known?.progress === undefined) return undefined;

@@ -6,8 +6,8 @@ let block = new ArrayBuffer(0);
 let filled = 0;
 
 /**
- * Copies a command beside those that came before it. A buffer for each would cost more than its replication, and the log
- * would have to copy it once more. The log keeps a block only if its group has filled much of it.
+ * Copies a command beside those that came before it. A buffer for each would cost more than its replication, and the
+ * log would have to copy it once more. The log keeps a block only if its group has filled much of it.
  */
 export function copyIntoBlock(command: Uint8Array): Uint8Array {
   const { length } = command;

@@ -4,6 +4,12 @@ const NO_BYTES = new Uint8Array(0);
 
 /** A state machine that has no state and does no work, so that only replication is measured. */
 export class EmptyMachine implements StateMachine {
+  readonly leavesCommandsUnchanged: boolean;
+
+  constructor(leavesCommandsUnchanged: boolean) {
+    this.leavesCommandsUnchanged = leavesCommandsUnchanged;
+  }
+
   apply(commands: readonly Command[]): readonly Uint8Array[] {
     return commands.map(() => NO_BYTES);
   }

@@ -27,26 +27,33 @@ async function measure(flags: Flags): Promise<Table> {
   using program = built.isMeasured ? built : undefined;
   const rows: Row[] = [];
   for (const groups of flags.numbers('groups')) {
-    await using members = await Members.start(groups);
+    await using members = await Members.start(groups, false);
+    await using withoutCopies = await Members.start(groups, true);
     await using tan = program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'tan']));
     await using shared =
       program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'shared']));
     const ids = Array.from({ length: groups }, (_, at) => at + 1);
-    const ours: GroupsLoad[] = [];
+    const [ours, uncopied]: [GroupsLoad[], GroupsLoad[]] = [[], []];
     const theirs: Record<Log, GroupsLoad[]> = { tan: [], shared: [] };
     for (let run = 0; run <= runs; run++) {
       ours.push(await members.load(ids, clients, delay(1_000 * seconds)));
       if (tan !== undefined) theirs.tan.push(await tan.load());
+      uncopied.push(await withoutCopies.load(ids, clients, delay(1_000 * seconds)));
       if (shared !== undefined) theirs.shared.push(await shared.load());
     }
     // The first run is the warm-up.
-    rows.push({ groups, ...compared(ours.slice(1), theirs.tan.slice(1), theirs.shared.slice(1)) });
+    rows.push({ groups, ...compared(ours.slice(1), uncopied.slice(1), theirs.tan.slice(1), theirs.shared.slice(1)) });
   }
   return { rows, notes: built.isMeasured ? [] : [`dragonboat was not measured: ${built.reason}`] };
 }
 
 /** Flotilla is compared with the faster setup. */
-function compared(ours: readonly GroupsLoad[], tan: readonly GroupsLoad[], shared: readonly GroupsLoad[]): Row {
+function compared(
+  ours: readonly GroupsLoad[],
+  uncopied: readonly GroupsLoad[],
+  tan: readonly GroupsLoad[],
+  shared: readonly GroupsLoad[],
+): Row {
   const ratesOf = (loads: readonly GroupsLoad[]): number[] => fieldOf(loads, 'perSecond');
   const medianRateOf = (loads: readonly GroupsLoad[]): number => spreadOf(ratesOf(loads))?.median ?? 0;
   const [theirs, setup] =
@@ -57,6 +64,8 @@ function compared(ours: readonly GroupsLoad[], tan: readonly GroupsLoad[], share
     ratio: ratioOf(ratesOf(ours), ratesOf(theirs)),
     'p99 ms': spreadOf(fieldOf(ours, 'p99')),
     'dragonboat p99 ms': spreadOf(fieldOf(theirs, 'p99')),
+    'ratio without copies': ratioOf(ratesOf(uncopied), ratesOf(theirs)),
+    'p99 ms without copies': spreadOf(fieldOf(uncopied, 'p99')),
     'faster setup of dragonboat': theirs.length > 0 ? setup : null,
   };
 }

@@ -10,6 +10,7 @@ export interface MemberPlan {
   readonly id: number;
   readonly addresses: readonly string[];
   readonly folder: string;
+  readonly leavesCommandsUnchanged: boolean;
 }
 
 const COMMAND = new Uint8Array(256).fill(7);
@@ -30,13 +31,13 @@ export class MemberNode {
   }
 
   async start(): Promise<void> {
-    const { id, addresses, folder } = this.#plan;
+    const { id, addresses, folder, leavesCommandsUnchanged } = this.#plan;
     this.#started = new MultiRaft({
       id,
       members: new Map(addresses.map((address, at) => [at + 1, address])),
       storage: await openNodeStorage({ folder, runtime }),
       transports: [webSocketTransport({ runtime })],
-      stateMachine: () => new EmptyMachine(),
+      stateMachine: () => new EmptyMachine(leavesCommandsUnchanged),
     });
     await this.#started.start();
   }

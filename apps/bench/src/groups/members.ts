@@ -17,17 +17,24 @@ export class Members implements AsyncDisposable {
   readonly folder: string;
   readonly #processes: readonly Remote<MemberNode>[];
 
-  private constructor(folder: string, ports: readonly number[]) {
+  private constructor(folder: string, ports: readonly number[], leavesCommandsUnchanged: boolean) {
     this.folder = folder;
     const addresses = ports.map((port) => `ws://127.0.0.1:${port}`);
     this.#processes = VOTERS.map((id) =>
-      Remote.start<MemberNode>([PROGRAM, JSON.stringify({ id, addresses, folder: join(folder, String(id)) })]),
+      Remote.start<MemberNode>([
+        PROGRAM,
+        JSON.stringify({ id, addresses, folder: join(folder, String(id)), leavesCommandsUnchanged }),
+      ]),
     );
   }
 
   /** Starts the nodes, and founds `groups` groups with the ids from 1. */
-  static async start(groups: number): Promise<Members> {
-    const members = new Members((await temporaryFolder()).path, await freePorts(VOTERS.length));
+  static async start(groups: number, leavesCommandsUnchanged: boolean): Promise<Members> {
+    const members = new Members(
+      (await temporaryFolder()).path,
+      await freePorts(VOTERS.length),
+      leavesCommandsUnchanged,
+    );
     await members.#onEach((member) => member.call('start'));
     await members.#onEach((member) => member.call('found', groups, VOTERS));
     return members;

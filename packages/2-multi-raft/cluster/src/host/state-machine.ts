@@ -179,8 +179,11 @@ export interface StateMachine {
    * split. All data must then belong to vShards, and a command may read and change only its own.
    */
   dropVshard?(vshard: number): boolean | PromiseLike<boolean>;
-  /** @internal `apply` never changes the bytes of a command, so it needs no copies. */
-  readonly leavesCommandsUnchanged?: true;
+  /**
+   * Promises that the machine never changes the bytes of a command. `apply` then gets views of the log in place of
+   * copies, which is faster. Their `buffer` has other bytes too, and a view that is kept holds all of them in memory.
+   */
+  readonly leavesCommandsUnchanged?: boolean;
   /** @internal */
   readonly runningAhead?: RunningAhead | undefined;
   /** @internal */

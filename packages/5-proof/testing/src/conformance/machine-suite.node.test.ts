@@ -47,6 +47,25 @@ test('a machine without pinsQueries may read after its first await', async () =>
   for (const body of checks.values()) await body();
 });
 
+test.for<[string, (data: Uint8Array) => Uint8Array]>([
+  ['changes a command', (data) => data.fill(97)],
+  ['reads the whole buffer of a command', (data) => new Uint8Array(data.buffer)],
+])('a machine that %s passes, unless it sets leavesCommandsUnchanged', async ([, read]) => {
+  const passes = (leavesCommandsUnchanged: boolean): Promise<boolean> => {
+    const create = (): StateMachine => {
+      const engine = new MemoryEngine();
+      const apply = engine.apply.bind(engine);
+      engine.apply = (batch) => apply(batch.map((command) => ({ ...command, data: read(command.data) })));
+      return Object.assign(engine, { leavesCommandsUnchanged });
+    };
+    return run(checksOf(create), 'results do not depend on how the commands are batched').then(
+      () => true,
+      () => false,
+    );
+  };
+  expect([await passes(false), await passes(true)]).toEqual([true, false]);
+});
+
 test('a failed check closes its machines, removes their folders, and gives the error as its cause', async () => {
   const cause = new Error('the disk is broken');
   const [opened, closed]: [string[], string[]] = [[], []];

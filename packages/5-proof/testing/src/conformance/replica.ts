@@ -1,4 +1,4 @@
-import { concat } from '@flotilla/bytes/internal';
+import { concat, equals } from '@flotilla/bytes/internal';
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { applyChecked, dropChecked, pinChecked, queryChecked, restoreChecked } from '@flotilla/cluster/internal';
 import { isError, shown } from '@flotilla/errors/internal';
@@ -48,11 +48,16 @@ export class Replica {
 
   /** Applies one batch. `position` is the number of commands before it. */
   async apply(batch: readonly Uint8Array[], position: number): Promise<Uint8Array[]> {
+    // As in a log, other bytes come before a command, and they differ between batches.
+    const offset = 1 + batch.length;
     // Indexes have gaps, since a log also has entries that are not commands.
-    const commands = batch.map((data, at) => {
+    const commands = batch.map((command, at) => {
+      const data = concat([new Uint8Array(offset), command]).subarray(offset);
       return { index: 2 * (position + at) + 3, term: 1, data, vshard: this.#vshards[position + at] };
     });
     const results = await calling('apply', () => applyChecked(this.machine, commands));
+    if (commands.some(({ data }, at) => !equals(data, batch[at] as Uint8Array)))
+      throw new ContractViolation('apply has changed a command, although the machine sets leavesCommandsUnchanged');
     return results.map((result) => new Uint8Array(result));
   }
 

@@ -180,7 +180,7 @@ export interface StateMachine {
    */
   dropVshard?(vshard: number): boolean | PromiseLike<boolean>;
   /**
-   * Promises that the machine never changes the bytes of a command. `apply` then gets views of the log in place of
+   * Promises that the machine never changes the bytes of a command. `apply` and `refusal` then get views in place of
    * copies, which is faster. Their `buffer` has other bytes too, and a view that is kept holds all of them in memory.
    */
   readonly leavesCommandsUnchanged?: boolean;

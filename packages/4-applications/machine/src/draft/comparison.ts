@@ -208,14 +208,27 @@ function itemsPatch(edits: readonly Edit<number>[], splices: readonly Splice[]):
 
 /** Keys that keep their order stay, and all others are removed or added. Undefined if an old key is an object. */
 function entryChangesOf(before: unknown, after: unknown): EntryChanges | undefined {
-  const entries = entriesOf(after);
-  const keys = [...entries.keys()];
+  const [earlier, entries] = [entriesOf(before), entriesOf(after)];
+  const isObjectWithFields = kindOf(after) === 'object';
+  // An object lists its integer keys first, so a new one must not count as moving the others.
+  const { integers = [], keys = [] } = Object.groupBy(entries.keys(), (key) =>
+    isObjectWithFields && isIntegerKey(key as string) && !earlier.has(key) ? 'integers' : 'keys',
+  );
   const touched: Entry[] = [];
   const removed: unknown[] = [];
-  for (const key of entriesOf(before).keys()) {
+  for (const key of earlier.keys()) {
     if (isObject(key)) return undefined;
     if (touched.length < keys.length && Object.is(key, keys[touched.length])) touched.push([key, entries.get(key)]);
     else removed.push(key);
   }
-  return { touched, removed, added: keys.slice(touched.length).map((key) => [key, entries.get(key)]) };
+  return {
+    touched,
+    removed,
+    added: [...integers, ...keys.slice(touched.length)].map((key) => [key, entries.get(key)]),
+  };
+}
+
+/** ECMAScript calls it an array index. */
+function isIntegerKey(name: string): boolean {
+  return String(Number(name) >>> 0) === name && Number(name) < 2 ** 32 - 1;
 }

@@ -100,9 +100,19 @@ test.each<[string, (state: typeof large) => unknown]>([
   expect([runs, encodeValue(patch).length < 64]).toEqual([2, true]);
 });
 
-test('a new integer key keeps the long texts of the other keys out of the patch', () => {
-  const texts: Record<number, string> = { 5: 'x'.repeat(9_000), 6: 'y'.repeat(9_000) };
-  expect(encodeValue(run(texts, (state) => void (state[1] = 'z')).patch).length).toBeLessThan(64);
+test.each(['5', 'page'])('a new integer key keeps the long text of the key %s out of the patch', (key) => {
+  const texts: Record<string, string> = { [key]: 'x'.repeat(9_000), last: 'y'.repeat(9_000) };
+  const add = (state: typeof texts) => Object.assign(state, { '01': 'a', 1: 'b', 4_294_967_295: 'c', 7: 'd' });
+  const { patch } = run(texts, add);
+  expect(encodeValue(patch).length).toBeLessThan(64);
+  expect(text(applyPatch(texts, patch!))).toBe(text(add({ ...texts })));
+});
+
+test('a list of small numbers is a plain array for as long as it is stored in 4 KiB', () => {
+  const state = { days: Array.from({ length: 4_000 }, () => 7) };
+  let runs = 0;
+  run(state, ({ days }) => (runs++, structuredClone(days)));
+  expect(runs).toBe(1);
 });
 
 test('fields that are named like those of Object.prototype are copied as data', () => {

@@ -1,9 +1,8 @@
 import { copyOf, type Fields, isContainer, isObject, kindOf, SMALL_BYTES_MAX } from '@flotilla/machine-format/internal';
 
-/** The estimate for a number, a date, the head of a container, or the like (bytes). */
-const PART_BYTES = 3;
-/** The character code of '9'. */
-const LAST_DIGIT = 57;
+/** The least size of a number, of the head of a container, or the like (bytes). So no small part becomes a proxy. */
+const PART_BYTES = 1;
+const DATE_BYTES = 3;
 
 /**
  * Containers that were once too large, so that nothing tries to copy them again: merely starting to list the keys of a
@@ -26,7 +25,7 @@ export class SmallCopier {
 
   #object(part: object, isRoot: boolean): object | undefined {
     if (part instanceof Date) {
-      this.#bytes = PART_BYTES;
+      this.#bytes = DATE_BYTES;
       return new Date(part.getTime());
     }
     if (TOO_LARGE.has(part)) return void this.#sized(Infinity);
@@ -49,9 +48,8 @@ export class SmallCopier {
     let isFlat = true;
     for (const name in fields) {
       const field = fields[name];
-      // A copy shares its texts, so a long text is no reason for a proxy. But a new integer key moves the later ones,
-      // and only an overlay keeps their texts out of the patch.
-      bytes += name.length + (isRoot && name.charCodeAt(0) > LAST_DIGIT ? PART_BYTES : shallowBytes(field));
+      // A copy shares its texts, so a long text is no reason for a proxy.
+      bytes += name.length + (isRoot ? PART_BYTES : shallowBytes(field));
       if (!this.#sized(bytes)) return undefined;
       isFlat &&= !isObject(field);
     }

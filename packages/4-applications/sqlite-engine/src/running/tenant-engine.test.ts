@@ -87,6 +87,12 @@ test('the queries of all missing tenants share one empty database', async () => 
   expect(one).toEqual(other);
 });
 
+test('a template does not let a tenant outgrow its limit', async () => {
+  const { engine, orderOf } = await newEngine({ migration: 'CREATE TABLE t AS SELECT zeroblob(3000000)' });
+  const spec = orderOf('commands', [['run', 'SELECT 1']]);
+  expect(() => engine.run(spec)).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
+});
+
 test('foreign keys may be switched on, since they always are, but not off', async () => {
   const { engine, orderOf } = await newEngine();
   for (const [kind, name] of [

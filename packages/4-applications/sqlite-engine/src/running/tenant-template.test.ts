@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { temporaryFolder } from '@flotilla/fleet';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { tenantsIn } from '../../test/engine-tenants.js';
@@ -11,7 +11,7 @@ async function tenantsWith(migrations: string[]) {
   const folder = await temporaryFolder();
   const tenants = tenantsIn(folder.path, false, undefined, migrations);
   onTestFinished(() => (tenants[Symbol.dispose](), folder[Symbol.asyncDispose]()));
-  return tenants;
+  return { ...tenants, folder: folder.path };
 }
 
 /** How many migrations the second tenant runs itself. */
@@ -51,9 +51,11 @@ test('the first command of a tenant does not reach the next tenant', async () =>
   expect(readFileSync(fileOf('b')).includes('a-secret')).toBe(false);
 });
 
-test('a template does not let a tenant outgrow the disk', async () => {
-  const { call } = await tenantsWith(['CREATE TABLE t AS SELECT zeroblob(100000)']);
-  expect(() => call('a', 'commands', [], { growthPagesMax: 10 })).toThrow(
-    expect.objectContaining({ code: 'QuotaExceeded' }),
-  );
+test('a tenant whose template meets a full disk is refused at once', async (context) => {
+  context.skip(!existsSync('/dev/full'), 'this system has no /dev/full');
+  const { call, folder } = await tenantsWith([TABLE]);
+  // The first scratch file is that of the template itself.
+  symlinkSync('/dev/full', `${folder}/scratch-false-1`);
+  expect(() => call('a', 'commands', [])).toThrow(expect.objectContaining({ code: 'QuotaExceeded' }));
+  expect(call('a', 'commands', [])).toEqual([]);
 });

@@ -60,7 +60,7 @@ function copyOf({ index, term, data, vshard }: Command): Command {
 export function refusalOf(machine: StateMachine, command: Uint8Array): FlotillaError | undefined {
   let cause: unknown;
   try {
-    cause = machine.refusal?.(command);
+    cause = machine.refusal?.(machine.leavesCommandsUnchanged === true ? command : new Uint8Array(command));
     if (cause === undefined || cause === null || cause === false) return undefined;
   } catch (error) {
     cause = error;

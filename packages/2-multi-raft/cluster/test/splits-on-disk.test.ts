@@ -121,6 +121,7 @@ test.each([false, true])(
       disk('a').folders.set(2, { applied: [], record: undefined });
       return new Promise(() => undefined);
     };
+    // The crash below makes the split fail.
     nodes[0]!.node.split(1, { vshards }).catch(() => undefined);
     await world.until(() => disk('a').folders.get(2) !== undefined);
     nodes[0]!.crash();

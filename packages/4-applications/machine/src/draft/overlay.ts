@@ -31,8 +31,8 @@ export type Imitations<Overlay> = Readonly<
 >;
 
 /**
- * Returns a function that gives the proxy's method in place of a built-in one, or undefined if there is no imitation.
- * On any other receiver than the proxy, that method is the built-in one.
+ * Returns a function that finds the imitation of a built-in method. It gives undefined if there is none.
+ * An imitation that is called on another object than the proxy calls the built-in method.
  */
 export function imitator<Overlay>(
   imitations: Imitations<Overlay>,

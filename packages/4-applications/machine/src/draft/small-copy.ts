@@ -48,7 +48,7 @@ export class SmallCopier {
     let isFlat = true;
     for (const name in fields) {
       const field = fields[name];
-      // A copy shares its texts, so a long text is no reason for a proxy.
+      // Copying a string costs nothing, so the length of a string does not count towards the size of the root.
       bytes += name.length + (isRoot ? PART_BYTES : shallowBytes(field));
       if (!this.#sized(bytes)) return undefined;
       isFlat &&= !isObject(field);

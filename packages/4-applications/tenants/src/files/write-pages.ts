@@ -10,7 +10,7 @@ import type { TenantPaths } from './tenant-paths.js';
 export interface PageWrite {
   readonly keptPages: number;
   readonly pages: number;
-  /** Their buffer is used again after the write, so whoever keeps them must copy them. */
+  /** Valid only during the write, since the next write reuses the buffer. To keep the changes, copy them. */
   readonly changes: Uint8Array;
 }
 

@@ -12,7 +12,7 @@ test.each([
     leavesCommandsUnchanged,
     refusal: look,
     apply: (commands) => commands.map(({ data }) => (look(data), data)),
-  } as StateMachine;
+  } as Partial<StateMachine> as StateMachine;
   const data = Uint8Array.of(1, 2, 3).subarray(1, 2);
   refusalOf(machine, data);
   void applyChecked(machine, [{ index: 1, term: 1, data }]);

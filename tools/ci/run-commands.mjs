@@ -23,7 +23,10 @@ function runCommand([program, ...args], write, env) {
   running.add(child);
   for (const output of [child.stdout, child.stderr]) output.on('data', write);
   child.on('error', (error) => write(`${error.message}\n`));
-  child.on('exit', () => endGroup(child));
+  child.on('exit', (_code, signal) => {
+    if (signal !== null) write(`${program} was ended by ${signal}\n`);
+    endGroup(child);
+  });
   return new Promise((resolve) => {
     child.on('close', (code) => {
       running.delete(child);

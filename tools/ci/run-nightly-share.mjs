@@ -1,9 +1,10 @@
 // The step `nightly-share`. The number of commits chooses the share, so a commit always gets the same one.
-import { spawnSync } from 'node:child_process';
 import { commitCount } from '../checks/src/git.mjs';
-import { root } from '../checks/src/workspace.mjs';
 import { findChromium } from '../proof/fleet/src/chromium.ts';
 import { commandsOf, nightlyJobs, SHARE_COUNT, sharesOf } from './nightly-shares.mjs';
+import { runCommands } from './run-commands.mjs';
+
+const LINES_OF_A_FAILURE = 12;
 
 const number = Number(process.env.FLOTILLA_SHARE ?? (commitCount() % SHARE_COUNT) + 1);
 const share = sharesOf(nightlyJobs())[number - 1];
@@ -14,10 +15,21 @@ if (share === undefined) {
 
 const repeat = `FLOTILLA_SHARE=${number} .ci/run nightly-share`;
 console.log([`Share ${number} of ${SHARE_COUNT} (${repeat}):`, ...share.jobs.map(({ name }) => name)].join('\n  '));
-const options = { cwd: root, stdio: 'inherit', env: { ...process.env, FLOTILLA_FULL: '1' } };
-const failed = commandsOf(share.jobs)
-  // The step `chromium` reports a missing browser.
-  .filter((command) => !command.includes('chromium') || findChromium() !== undefined)
-  .filter(([program, ...args]) => spawnSync(program, args, options).status !== 0);
-for (const command of failed) console.log(`FAILED: FLOTILLA_FULL=1 ${command.join(' ')}`);
-if (failed.length > 0) process.exitCode = 1;
+// The step `chromium` reports a missing browser.
+const commands = commandsOf(share.jobs).filter(
+  (command) => !command.includes('chromium') || findChromium() !== undefined,
+);
+const failures = [];
+for (const command of commands) {
+  const output = [];
+  const write = (data) => {
+    output.push(data);
+    process.stdout.write(data);
+  };
+  if (await runCommands([command], write, { FLOTILLA_FULL: '1' })) continue;
+  const end = output.join('').trimEnd().split('\n').slice(-LINES_OF_A_FAILURE);
+  failures.push([`FAILED: FLOTILLA_FULL=1 ${command.join(' ')}`, ...end].join('\n  '));
+}
+// The log is often cut to its end, and later commands would push the cause out of it.
+for (const failure of failures) console.log(failure);
+if (failures.length > 0) process.exitCode = 1;

@@ -40,8 +40,13 @@ export function printTotals(result: SimulateResult, named: readonly string[] = [
   const planned = result.seeds >= RUNS_ENOUGH ? result.neverInjected : [];
   const missed = new Set([...planned, ...named.filter((kind) => !result.counts.has(kind))]);
   for (const kind of missed) process.stdout.write(`fault ${kind} was planned but never took effect\n`);
-  process.stdout.write(`${heading}${row(result)}\n`);
+  process.stdout.write(`${heading}${result.violations.map(violationLine).join('')}${row(result)}\n`);
   return result.violations.length === 0 && missed.size === 0 ? 0 : 1;
+}
+
+/** The story stands far above, and the log of a CI run is often cut to its end. */
+function violationLine({ plan, violation }: SimulationResult): string {
+  return `seed ${plan.seed} violated ${violation?.invariant}: ${violation?.message.split('\n', 1)[0]}\n`;
 }
 
 function hours({ virtualMs }: SimulateResult): string {

@@ -33,8 +33,7 @@ describe('a server with a heap of 64 MiB', () => {
 
   /** Writes up to `count` keys and returns the error of the first refused write. */
   async function fill(count: number): Promise<unknown> {
-    // A nearly full heap can silence the server for seconds. The refusal of a second attempt would not be definite.
-    await using connected = await connect(servers.endpoints, { attemptTimeoutMs: 60_000 });
+    await using connected = await connect(servers.endpoints);
     const { client } = connected;
     const leases: number[] = [];
     let refusal: unknown;
@@ -63,8 +62,12 @@ describe('a server with a heap of 64 MiB', () => {
   }
 
   test('refuses writes before the heap is full, reports that, and accepts them again after keys are deleted', async () => {
-    const refusal = await fill(50_000);
-    expect(refusal).toMatchObject({ code: 'QuotaExceeded', outcome: 'definite', details: { quota: 'heap' } });
+    const refusal = { code: 'QuotaExceeded', details: { quota: 'heap' } };
+    // A nearly full heap can silence the server for seconds. The client then connects anew and repeats its writes, and
+    // the refusal of a second attempt is not definite. So only a write to the idle server shows the outcome.
+    expect(await fill(50_000)).toMatchObject(refusal);
+    await using connected = await connect(servers.endpoints);
+    await expect(connected.client.put(longKey(50_000), 'x')).rejects.toMatchObject({ ...refusal, outcome: 'definite' });
     expect((await server.get('/readyz?verbose')).text).toMatch(/^\[!\] memory warning: .* writes .* refused/m);
     expect((await server.get('/metrics')).text).toMatch(/^flotilla_quota_exceeded 1$/m);
     expect((await server.status()).memory.state).toBe('exceeded');

@@ -100,7 +100,7 @@ export {
   STATE_LIMIT,
   type ValueLimit,
 } from './values/value-limits.js';
-export { isLarge, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';
+export { isLarge, leafSize, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';
 export {
   type FieldPath,
   holderOf,

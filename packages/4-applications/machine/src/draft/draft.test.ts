@@ -108,13 +108,6 @@ test.each(['5', 'page'])('a new integer key keeps the long text of the key %s ou
   expect(text(applyPatch(texts, patch!))).toBe(text(add({ ...texts })));
 });
 
-test('a list of small numbers is a plain array for as long as it is stored in 4 KiB', () => {
-  const state = { days: Array.from({ length: 4_000 }, () => 7) };
-  let runs = 0;
-  run(state, ({ days }) => (runs++, structuredClone(days)));
-  expect(runs).toBe(1);
-});
-
 test('fields that are named like those of Object.prototype are copied as data', () => {
   const base = JSON.parse('{ "list": [{ "__proto__": { "n": 1 }, "constructor": { "n": 2 } }] }') as { list: object[] };
   const before = text(base);

@@ -1,8 +1,15 @@
-import { copyOf, type Fields, isContainer, isObject, kindOf, SMALL_BYTES_MAX } from '@flotilla/machine-format/internal';
+import {
+  copyOf,
+  type Fields,
+  isContainer,
+  isObject,
+  kindOf,
+  leafSize,
+  SMALL_BYTES_MAX,
+} from '@flotilla/machine-format/internal';
 
-/** The least size of a number, of the head of a container, or the like (bytes). So no small part becomes a proxy. */
-const PART_BYTES = 1;
-const DATE_BYTES = 3;
+/** The size of the head of a container, a string or bytes, and the least size of any value (bytes). */
+const HEAD_BYTES = 1;
 
 /**
  * Containers that were once too large, so that nothing tries to copy them again: merely starting to list the keys of a
@@ -11,7 +18,7 @@ const DATE_BYTES = 3;
 const TOO_LARGE = new WeakSet<object>();
 
 /**
- * Copies the small parts of a state. It estimates their size while it copies, since `sizeOf` and `copyOf` take several
+ * Copies the small parts of a state. It adds up their size while it copies, since `sizeOf` and `copyOf` take several
  * times as long, and a scan needs a copy of each item. It relies on a state being a tree of plain values.
  */
 export class SmallCopier {
@@ -25,14 +32,14 @@ export class SmallCopier {
 
   #object(part: object, isRoot: boolean): object | undefined {
     if (part instanceof Date) {
-      this.#bytes = DATE_BYTES;
+      this.#bytes = leafSize(part);
       return new Date(part.getTime());
     }
     if (TOO_LARGE.has(part)) return void this.#sized(Infinity);
     // These two tests take less time than `kindOf`.
     const kind = Array.isArray(part) ? 'array' : part.constructor === Object ? 'object' : kindOf(part);
     // Bytes have no proxy, so only their container can put off their copy.
-    if (!isContainer(kind)) return this.#sized((part as Uint8Array).byteLength) || isRoot ? copyOf(part) : undefined;
+    if (!isContainer(kind)) return this.#sized(leafSize(part)) || isRoot ? copyOf(part) : undefined;
     const copy =
       kind === 'object'
         ? this.#fields(part as Fields, isRoot)
@@ -44,12 +51,12 @@ export class SmallCopier {
   }
 
   #fields(fields: Fields, isRoot: boolean): Fields | undefined {
-    let bytes = PART_BYTES;
+    let bytes = HEAD_BYTES;
     let isFlat = true;
     for (const name in fields) {
       const field = fields[name];
       // Copying a string costs nothing, so the length of a string does not count towards the size of the root.
-      bytes += name.length + (isRoot ? PART_BYTES : shallowBytes(field));
+      bytes += HEAD_BYTES + name.length + (isRoot && typeof field === 'string' ? HEAD_BYTES : primitiveBytes(field));
       if (!this.#sized(bytes)) return undefined;
       isFlat &&= !isObject(field);
     }
@@ -66,20 +73,23 @@ export class SmallCopier {
     return copy;
   }
 
-  #items(items: readonly unknown[]): unknown[] | undefined {
-    let bytes = PART_BYTES;
-    if (!this.#sized(bytes + items.length * PART_BYTES)) return undefined;
+  #items(items: readonly unknown[], headBytes = HEAD_BYTES): unknown[] | undefined {
+    let bytes = headBytes;
+    if (!this.#sized(bytes + items.length * HEAD_BYTES)) return undefined;
     const copy = items.slice();
     for (let at = 0; at < copy.length; at++) {
       const item = copy[at];
       if (isObject(item)) copy[at] = this.#object(item, false);
-      if (!this.#sized((bytes += isObject(item) ? this.#bytes : shallowBytes(item)))) return undefined;
+      if (!this.#sized((bytes += isObject(item) ? this.#bytes : primitiveBytes(item)))) return undefined;
     }
     return copy;
   }
 
   #collection(collection: Map<unknown, unknown> | Set<unknown>): object | undefined {
-    const items = this.#sized(collection.size * PART_BYTES) ? this.#items([...collection]) : undefined;
+    if (!this.#sized(collection.size * HEAD_BYTES)) return undefined;
+    // The entries of a Map are copied as pairs, whose heads are not stored.
+    const pairs = collection instanceof Map ? collection.size : 0;
+    const items = this.#items([...collection], HEAD_BYTES * (1 - pairs));
     if (items === undefined) return undefined;
     return collection instanceof Map ? new Map(items as [unknown, unknown][]) : new Set(items);
   }
@@ -91,7 +101,8 @@ export class SmallCopier {
   }
 }
 
-/** Without the content of an object. */
-function shallowBytes(value: unknown): number {
-  return typeof value === 'string' ? 1 + value.length : PART_BYTES;
+/** 0 for an object. */
+function primitiveBytes(value: unknown): number {
+  if (typeof value === 'string') return HEAD_BYTES + value.length;
+  return isObject(value) ? 0 : leafSize(value);
 }

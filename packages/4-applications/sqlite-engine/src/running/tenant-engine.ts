@@ -246,19 +246,20 @@ export class TenantEngine {
     if (known !== undefined && known.version === spec.record?.version) return known;
     known?.[Symbol.dispose]();
     this.#shrinkTo(this.openMax - 1);
-    const template = this.#templateFor(spec);
     try {
+      const template = this.#templateFor(spec);
       return new OpenTenant(spec, this.#newPath(), this.#settings.pagesMax, this.#runtime.now(), template);
     } catch (error) {
       // As for migrations that meet a full disk. Any other error would make the caller try again until its timeout.
-      throw template !== undefined && isFlotillaError(error, 'StorageFull') ? noSpace('disk', 0, 0) : error;
+      const lacksSpace = isFlotillaError(error) && (error.code === 'StorageFull' || isFull(error));
+      throw spec.record === undefined && lacksSpace ? noSpace('disk', 0, 0) : error;
     }
   }
 
   /** If it is above the limit of a tenant, all migrations run, and the one that needs too much fails. */
   #templateFor({ record, given, deployed }: RunSpec): Uint8Array | undefined {
     if (record !== undefined || given !== undefined || deployed !== undefined) return undefined;
-    const template = (this.#template ??= makeTemplate(this.migrations, () => this.#newPath()));
+    const template = (this.#template ??= makeTemplate(this.migrations, this.#newPath()));
     return template.length <= PAGE_BYTES * this.#settings.pagesMax ? template : undefined;
   }
 

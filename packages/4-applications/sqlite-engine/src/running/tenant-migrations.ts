@@ -70,20 +70,22 @@ export class TenantMigrations {
   }
 
   /**
-   * Runs its own first migrations on an empty database, and returns how many have succeeded. If that is less than
-   * `count`, the connection must be closed.
+   * Runs its own migrations on an empty database, until one fails. The connection must then be closed.
+   *
+   * @param committed Called before the first migration, and after each one that has succeeded
    */
-  runFirst(connection: PlainConnection, count: number): number {
+  runUntilFailure(connection: PlainConnection, committed: () => void): void {
     connection.ownScript(CREATE_HISTORY);
-    for (const [at, { text }] of this.own.migrations.slice(0, count).entries()) {
+    committed();
+    for (const { text } of this.own.migrations) {
       try {
         this.#runOne(connection, text);
       } catch {
         // The tenant that runs this migration reports the failure, if it has one too.
-        return at;
+        return;
       }
+      committed();
     }
-    return count;
   }
 
   /** Gives a file from elsewhere a history. @throws {FlotillaError} InvalidConfig */

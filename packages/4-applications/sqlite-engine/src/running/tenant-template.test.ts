@@ -43,6 +43,13 @@ test.each([
   expect(await runForEachTenant([TABLE, migration, LAST])).toBe(2);
 });
 
+test('the first tenant runs no migration twice, except the one that ends the template', async () => {
+  const { call } = await tenantsWith([TABLE, LAST, 'CREATE TABLE u AS SELECT random()']);
+  using scripts = vi.spyOn(PlainConnection.prototype, 'ownScript');
+  call('first', 'commands', []);
+  expect(scripts.mock.calls.filter(([sql]) => sql.endsWith('; BEGIN'))).toHaveLength(4);
+});
+
 test('the first command of a tenant does not reach the next tenant', async () => {
   const { call, fileOf } = await tenantsWith(['CREATE TABLE t (a); INSERT INTO t VALUES (1)']);
   call('a', 'commands', ['INSERT INTO t VALUES ($name)']);
@@ -51,11 +58,13 @@ test('the first command of a tenant does not reach the next tenant', async () =>
   expect(readFileSync(fileOf('b')).includes('a-secret')).toBe(false);
 });
 
-test('a tenant whose template meets a full disk is refused at once', async (context) => {
+test.for([
+  ['template', 0],
+  ['copy of the template', 1],
+] as const)('a tenant whose %s meets a full disk is refused at once', async ([, scratchFile], context) => {
   context.skip(!existsSync('/dev/full'), 'this system has no /dev/full');
   const { call, folder } = await tenantsWith([TABLE]);
-  // The first scratch file is that of the template itself.
-  symlinkSync('/dev/full', `${folder}/scratch-false-1`);
+  symlinkSync('/dev/full', `${folder}/scratch-false-${scratchFile}`);
   expect(() => call('a', 'commands', [])).toThrow(expect.objectContaining({ code: 'QuotaExceeded' }));
   expect(call('a', 'commands', [])).toEqual([]);
 });

@@ -20,28 +20,27 @@ export type WrittenPages = Omit<Committed, 'end'>;
 /**
  * The file of a database that has run all first migrations whose result is the same for each tenant.
  *
- * @param newLink Gives a free path for a `ScratchConnection`
+ * @param link A free path for a `ScratchConnection`
  * @throws {FlotillaError} StorageFailed, StorageFull
  */
-export function makeTemplate(migrations: TenantMigrations, newLink: () => string): Uint8Array {
-  for (let count = migrations.own.migrations.length; ;) {
-    using scratch = new ScratchConnection(undefined, newLink(), PAGES_MAX);
-    const { connection } = scratch;
-    for (const name of [...DATE_FUNCTIONS, ...VARYING_FUNCTIONS]) {
-      connection.native.function(name, { varargs: true, deterministic: DATE_FUNCTIONS.includes(name) }, () => {
-        throw new Error(`${name} may differ between tenants`);
-      });
-    }
-    const ran = migrations.runFirst(connection, count);
-    if (ran === count) return fileOf(scratch.takeCommitted() as Committed);
-    // The connection has a part of the migration that has failed.
-    count = ran;
+export function makeTemplate(migrations: TenantMigrations, link: string): Uint8Array {
+  using scratch = new ScratchConnection(undefined, link, PAGES_MAX);
+  const { connection } = scratch;
+  for (const name of [...DATE_FUNCTIONS, ...VARYING_FUNCTIONS]) {
+    connection.native.function(name, { varargs: true, deterministic: DATE_FUNCTIONS.includes(name) }, () => {
+      throw new Error(`${name} may differ between tenants`);
+    });
   }
-}
-
-function fileOf({ pages, written, readWritten }: Committed): Uint8Array {
-  const file = new Uint8Array(pages * PAGE_BYTES);
-  for (const [at, page] of written.entries()) readWritten(at, pageIn(file, page));
+  const pages: Uint8Array[] = [];
+  // A migration that fails leaves the connection useless, so the pages are taken after each one.
+  migrations.runUntilFailure(connection, () => {
+    const change = scratch.takeCommitted() as Committed;
+    pages.length = change.pages;
+    for (const [at, page] of change.written.entries())
+      change.readWritten(at, (pages[page - 1] ??= new Uint8Array(PAGE_BYTES)));
+  });
+  const file = new Uint8Array(pages.length * PAGE_BYTES);
+  pages.forEach((page, at) => file.set(page, at * PAGE_BYTES));
   return file;
 }
 

@@ -177,3 +177,26 @@ test('results and state depend neither on the batches nor on whether the machine
     }),
   );
 });
+
+test.each([
+  ['a key', keyed('a')],
+  ['no session', encodeSessionEnvelope({ kind: 'bare', command: utf8Encode('add') })],
+  [
+    'a session',
+    encodeSessionEnvelope({
+      kind: 'command',
+      clientId: new Uint8Array(16),
+      sequence: 1,
+      acknowledged: 0,
+      vshard: 1,
+      command: utf8Encode('add'),
+    }),
+  ],
+])('refusal cannot change a command with %s', (_, entry) => {
+  const seen: string[] = [];
+  const refusal = (command: Uint8Array): undefined => void (seen.push(utf8Decode(command)), command.fill(0));
+  const machine = new KeyedSessionLayer({ ...new Group().machine.inner, refusal });
+  machine.refusal(entry);
+  machine.refusal(entry);
+  expect(seen).toEqual(['add', 'add']);
+});

@@ -9,7 +9,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { Split } from '@flotilla/routing';
 import { encodeSessionEnvelope } from '@flotilla/wire/internal';
-import { isOnDisk } from '../group/machine-checks.js';
+import { isOnDisk, refusalOf } from '../group/machine-checks.js';
 import { isThenable } from '../group/machine-turns.js';
 import { checkStateMachine } from '../options/argument-checks.js';
 import { hasFork, NEVER_SPLIT } from '../split/group-splits.js';
@@ -83,7 +83,7 @@ export class KeyedSessionLayer<Inner extends StateMachine = StateMachine> extend
       // A repeat only fetches its result.
       if (this.#records.get(nameOf(keyed)) !== undefined) return undefined;
       if (this.#records.bytes >= RECORDS_BYTES_MAX) return overloaded('bytes of idempotency keys', RECORDS_BYTES_MAX);
-      return this.inner.refusal?.(keyed.command);
+      return refusalOf(this.inner, keyed.command);
     } catch (error) {
       if (isFlotillaError(error)) return error;
       throw error;

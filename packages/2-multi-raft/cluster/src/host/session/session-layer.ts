@@ -2,7 +2,14 @@ import { encode, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, invalidArgument, invariant, isBytes, isFlotillaError } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire/internal';
-import { applyAtOnce, applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
+import {
+  applyAtOnce,
+  applyChecked,
+  type DiskMachine,
+  isOnDisk,
+  refusalOf,
+  restoreChecked,
+} from '../group/machine-checks.js';
 import type { Erasable } from '../erasable.js';
 import { innerOf, isThenable } from '../group/machine-turns.js';
 import type { RunningAhead } from '../running-ahead.js';
@@ -174,9 +181,9 @@ export class SessionLayer<Inner extends StateMachine = StateMachine> implements 
       if ((decodeNextGeneration(command) ?? decodeResultErasure(command)) !== undefined) return undefined;
       if (this.runningAhead !== undefined && decodeJointEnvelope(command) !== undefined) return undefined;
       const envelope = decodeSessionEnvelope(command);
-      if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
+      if (envelope.kind === 'bare') return refusalOf(this.inner, envelope.command);
       if (envelope.kind !== 'command') return undefined;
-      const refusal = this.inner.refusal?.(envelope.command);
+      const refusal = refusalOf(this.inner, envelope.command);
       // The retry of a command that was applied only fetches its result.
       return refusal && this.#table.hasResult(envelope.clientId, sessionVshard(envelope), envelope.sequence)
         ? undefined

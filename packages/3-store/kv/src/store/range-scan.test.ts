@@ -55,9 +55,11 @@ test('a count without a walk is that of the walk, also for an earlier revision, 
   const anyChanges = fc.array(anyChange, { maxLength: 20 });
   const anyRead = fc.record({
     key: anyKey,
-    end: anyKey,
+    end: fc.option(anyKey, { nil: undefined }),
     limit: fc.nat(3),
     countOnly: fc.boolean(),
+    count: fc.constantFrom('total', 'total', 'returned'),
+    sortTarget: fc.constantFrom('key', 'key', 'version'),
     sortOrder: fc.constantFrom('ascend', 'descend'),
   });
   const anyHiding = fc.record({ machines: fc.boolean(), due: fc.boolean() });
@@ -103,6 +105,16 @@ test('a counted page of a long range visits only its own keys', () => {
   const scan = new RangeScan(store, compositeRange(1, operation), operation, revision, 1_000_000);
   scan.countWithoutWalk();
   expect([scan.advance(21), scan.answer().count]).toEqual([true, 2_700]);
+});
+
+test('a page without a count does not read the writes since its revision', () => {
+  const store = new KvStore();
+  for (let at = 1_000; at < 2_000; at++)
+    executeCommand(store, { keyspace: 1, operation: putOperation(utf8Encode(`${at}`), new Uint8Array(0)) });
+  const operation = rangeOperation({ key: utf8Encode('1'), end: utf8Encode('2') }, { limit: 5, count: 'returned' });
+  const scan = new RangeScan(store, compositeRange(1, operation), operation, 100, 1_000_000);
+  scan.countWithoutWalk();
+  expect(scan.advance(6)).toBe(true);
 });
 
 test('a scan stops at its limit of live keys, and deleted keys do not count', () => {

@@ -18,3 +18,9 @@ test('the files of ended changes wait for a checkpoint until they outweigh a lar
   large.takeForCheckpoint();
   expect([large.outweigh(0), dueAfter(3)]).toEqual([false, [true, false]]);
 });
+
+test('the file of a change that ended before a restart does not wait', () => {
+  const disk = memoryDisk();
+  new LargeChanges(disk, 'group', []).stage('a', 1, 0, new Uint8Array(1));
+  expect(new LargeChanges(disk, 'group', []).outweigh(100 * MIB)).toBe(true);
+});

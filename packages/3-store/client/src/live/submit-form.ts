@@ -16,6 +16,16 @@ interface Field extends EventTarget {
   readonly defaultValue: string;
 }
 
+interface Click {
+  /** The number of clicks in quick succession. */
+  readonly detail: number;
+  preventDefault(): void;
+}
+
+interface Button {
+  addEventListener(type: 'click', listener: (click: Click) => void): void;
+}
+
 /** The `submit` event of a form, as the DOM or a framework gives it. */
 export interface FormSubmitEvent {
   readonly target: unknown;
@@ -64,7 +74,7 @@ export function formHandler(
     event.preventDefault();
     const { target: form, submitter = (event.nativeEvent as FormSubmitEvent | undefined)?.submitter } = event;
     // A near cluster answers between the two clicks of a double click.
-    (submitter as EventTarget | null | undefined)?.addEventListener('click', ignoreSecondClick);
+    (submitter as Button | null | undefined)?.addEventListener('click', ignoreSecondClick);
     let values: Values;
     try {
       values = valuesOf(form, submitter);
@@ -81,8 +91,8 @@ export function formHandler(
   };
 }
 
-function ignoreSecondClick(click: Event & { readonly detail?: number }): void {
-  if ((click.detail ?? 0) > 1) click.preventDefault();
+function ignoreSecondClick(click: Click): void {
+  if (click.detail > 1) click.preventDefault();
 }
 
 /** The named fields of a form. @throws {FlotillaError} InvalidArgument */

@@ -62,7 +62,7 @@ jobs:
         part: [code, installs, servers, applications, proofs]
     env:
       ARGUMENTS: --full ${{ matrix.part }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     runs-on: ubuntu-latest
     container: *debian
     steps: *steps

@@ -3,7 +3,7 @@ import { listTests } from '../checks/src/list-tests.mjs';
 import { filesBelow, read } from '../checks/src/workspace.mjs';
 import { PARTS } from './steps.mjs';
 
-export const SHARE_COUNT = 20;
+export const SHARE_COUNT = 24;
 
 /** CI must give the same result every time, so its share draws no seed. */
 const SEED = 1;
@@ -14,8 +14,13 @@ const FULL_PROJECTS = ['checks-full', 'e2e-deno'];
 /** A test file with one of these words has a long form. `ENGINES` lists the browsers. */
 const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 
+/** The crash points of tenants together would take too long for one share. */
+const TENANT_SCENARIOS = ['change', 'large-change', 'checkpoint', 'snapshot', 'snapshot-source'];
+
 /** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
+  ['--scenario snapshot-source', 8],
+  ['--scenario snapshot', 5],
   ['bugs/tenants', 5],
   ['rooms/faults', 5],
   ['e2e/upgrade', 4],
@@ -41,9 +46,14 @@ export function nightlyJobs() {
     .map((file) => ({ name: nameOf(file), ...file }));
   const otherRuntimes = PARTS.code.filter(({ name }) => name === 'deno' || name === 'chromium');
   const commands = [...otherRuntimes, ...PARTS.proofs].flatMap((step) => step.commands(SEED));
-  const jobsOf = (command) =>
-    command.join(' ').includes('planted-bugs') ? bugsByArea(command) : [{ name: command.join(' '), command }];
   return [...files, ...commands.flatMap(jobsOf)];
+}
+
+function jobsOf(command) {
+  const name = command.join(' ');
+  if (name.includes('planted-bugs')) return bugsByArea(command);
+  if (!name.endsWith('--only tenants')) return [{ name, command }];
+  return TENANT_SCENARIOS.flatMap((scenario) => jobsOf([...command, '--scenario', scenario]));
 }
 
 /** All planted bugs together would take too long for one share. */

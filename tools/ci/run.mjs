@@ -84,19 +84,34 @@ async function runFullTests() {
   if (steps.length > 0 && !(await prepare(steps))) return false;
   const newSeed = randomInt(1, 2 ** 30);
   const ended = [];
-  for (const step of steps) {
-    // A step that has not passed keeps its seed, since a new seed could hide the failure.
-    const earlier = resultOf(step, tree);
-    const seed = Number(process.env.FLOTILLA_SEED ?? (earlier.passed === true ? newSeed : (earlier.seed ?? newSeed)));
-    saveResult(step, tree, { seed });
-    const run = await runStep(step, { seed, env: { FLOTILLA_FULL: '1', FLOTILLA_SEED: String(seed) } });
-    saveResult(step, tree, { seed, passed: run.passed, seconds: run.seconds, notTried: run.notTried });
-    ended.push(run);
-  }
+  const runInTurn = async (some, isBackground = false) => {
+    for (const step of some) ended.push(await runFullStep(step, tree, newSeed, isBackground));
+  };
+  // These steps build the packages, which would replace the files that a step in the background runs.
+  const building = [...PARTS.code, ...PARTS.installs];
+  const {
+    first = [],
+    background = [],
+    later = [],
+  } = Object.groupBy(steps, (step) =>
+    building.includes(step) ? 'first' : step.isBackground === true ? 'background' : 'later',
+  );
+  await runInTurn(first);
+  await Promise.all([runInTurn(later), runInTurn(background, later.length > 0)]);
   const failed = printFailures(ended);
   console.log();
   printReport();
   return failed === 0;
+}
+
+async function runFullStep(step, tree, newSeed, isBackground) {
+  // A step that has not passed keeps its seed, since a new seed could hide the failure.
+  const earlier = resultOf(step, tree);
+  const seed = Number(process.env.FLOTILLA_SEED ?? (earlier.passed === true ? newSeed : (earlier.seed ?? newSeed)));
+  saveResult(step, tree, { seed });
+  const run = await runStep(step, { isBackground, seed, env: { FLOTILLA_FULL: '1', FLOTILLA_SEED: String(seed) } });
+  saveResult(step, tree, { seed, passed: run.passed, seconds: run.seconds, notTried: run.notTried });
+  return run;
 }
 
 /** Builds the packages, and meanwhile installs the programs that only tests need. */

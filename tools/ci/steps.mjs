@@ -28,6 +28,9 @@ const chromium = step('chromium', () => [vitest('chromium')], [PROCESS_TEST]);
 const e2e = (name, project, ...folders) => step(name, () => [vitest(project, ...folders)], [UNIT_TEST]);
 const program = (name, commands) => step(name, commands, NOT_IN_PROGRAMS);
 
+/** A proof that uses one core. The full tests run it beside the end-to-end tests, which often wait. */
+const onOneCore = (name, commands) => ({ ...program(name, commands), isBackground: true });
+
 /** `--every-fault` adds seeds until every kind of fault has occurred. */
 const simulator = (seeds) => program('simulator', () => [torture(seeds, '--every-fault')]);
 
@@ -75,10 +78,10 @@ export const PARTS = {
       ...['engine-splits', 'tenant-splits'].map((name) => subject(name, '1..20', 40_000)),
       subject('backup-splits', '1..4', 40_000),
     ]),
-    program('slow-links', () => [proof('simulate', '--slow-links', '--seeds', '1..40')]),
-    program('lasting-faults', () => [proof('simulate', '--lasting-faults', '--seeds', '1..10')]),
+    onOneCore('slow-links', () => [proof('simulate', '--slow-links', '--seeds', '1..40')]),
+    onOneCore('lasting-faults', () => [proof('simulate', '--lasting-faults', '--seeds', '1..10')]),
     program('planted-bugs', () => [proof('planted-bugs')]),
-    program('crash-points', () =>
+    onOneCore('crash-points', () =>
       ['storage', 'flips', 'node', 'tenants'].map((layer) => proof('crash-points', '--only', layer)),
     ),
   ],

@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { commandsOf, nightlyJobs, sharesOf } from '../../ci/nightly-shares.mjs';
 import { currentTree, reportOf, resultOf, saveResult } from '../../ci/results.mjs';
 import { FULL_STEPS, PARTS, USUAL_STEPS } from '../../ci/steps.mjs';
+import { SCENE_NAMES } from '../../proof/crash-points/src/tenants/tenant-crashes.ts';
 import { ALL_BUGS } from '../../proof/planted-bugs/src/read-bugs.ts';
 import { NIGHTLY_TESTS } from '../../vitest/nightly-tests.ts';
 import { sourceFiles } from '../src/git.mjs';
@@ -90,6 +91,7 @@ describe('the full tests', () => {
     expect([...sourceFiles().filter(isNightly), ...proofs].filter((word) => !words.includes(word))).toEqual([]);
     const planted = words.flatMap((word, at) => (words[at - 1] === '--only' ? word.split(',') : []));
     expect(ALL_BUGS.map(({ name }) => name).filter((name) => !planted.includes(name))).toEqual([]);
+    expect(words.filter((_, at) => words[at - 1] === '--scenario').toSorted()).toEqual(SCENE_NAMES.toSorted());
     expect(Math.max(...shares.map(({ minutes }) => minutes))).toBeLessThanOrEqual(8);
   });
 });

@@ -1,6 +1,6 @@
 module bench/dragonboat
 
-go 1.24
+go 1.27
 
 require (
 	bench/load v0.0.0

@@ -13,6 +13,7 @@ import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import { type ApplicationInstance, type ApplicationLife, kvApplicationWith } from '../world/application.js';
 import type { LedgerRelease } from './ledger-releases.js';
 import type { CheckedProcess } from './rollout.js';
+import { simulatedCodeOf } from './simulated-code.js';
 
 /** One process of a member with a typed machine, which takes part in deploys. */
 export class LedgerProcess implements ApplicationInstance, CheckedProcess {
@@ -27,8 +28,9 @@ export class LedgerProcess implements ApplicationInstance, CheckedProcess {
     this.release = release;
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
-    const { groups } = storesOfMachines(machinesByName({ machine: release.code }), { client, printsFailures: false });
-    const deploys = deploysOf(groups, { client, name: release.name });
+    const machines = machinesByName({ machine: release.code });
+    const { groups } = storesOfMachines(machines, { client, printsFailures: false });
+    const deploys = deploysOf(groups, { client, name: release.name, code: simulatedCodeOf(machines) });
     deploys.accepted.then(
       () => (this.verdict = 'accepted'),
       (error: unknown) => (this.verdict = isFlotillaError(error, 'InvalidConfig') ? error : undefined),

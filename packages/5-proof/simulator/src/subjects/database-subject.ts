@@ -2,6 +2,7 @@ import { deploysOf, machinesByName, type MachinesByName, storesOfMachines } from
 import type { Gateway } from '@flotilla/gateway';
 import { type SqliteDefinition, loadEngine, type TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { StoredPoints } from '../backups/stored-points.js';
+import { simulatedCodeOf } from '../deploys/simulated-code.js';
 import { ACCOUNT_VSHARDS, DATABASES, machinesAfter, MIXED_BANK } from '../tenants/mixed-bank.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
 import { BackupWorkload, type Bank } from './backup-workload.js';
@@ -56,8 +57,9 @@ function restoringWith(engine: TemporaryEngine): Bank['withRestored'] {
     const machines = machinesAfter(DEPLOYS);
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
-    const { groups } = storesOfMachines(machinesByName({ machines }), { client, printsFailures: false });
-    deploysOf(groups, { client });
+    const named = machinesByName({ machines });
+    const { groups } = storesOfMachines(named, { client, printsFailures: false });
+    deploysOf(groups, { client, code: simulatedCodeOf(named) });
     const loaded = DATABASES.map(
       async (name) => [name, await engine.loadDatabase(machines[name] as object as SqliteDefinition)] as const,
     );

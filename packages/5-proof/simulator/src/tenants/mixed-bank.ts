@@ -22,7 +22,8 @@ const PADDING = [...Array.from({ length: 40 }, () => 0), 5_000, 5_000, 5_000, 1_
 
 /** How a tenant pays: at once, by a timer, or after an effect. */
 const WAYS = ['message', 'message', 'timer', 'effect'] as const;
-const [POLL_MS, PATIENCE_MS] = [250, 120_000];
+/** The patience ends before that of the run, so that a violation names the account. */
+const [POLL_MS, PATIENCE_MS] = [250, 110_000];
 
 interface Payment {
   readonly number: number;
@@ -40,11 +41,15 @@ function pay(db: Database, { to, amount }: Payment, command = 'credit'): void {
   db.send(...to, command, amount);
 }
 
-function release(db: Database, payment: Payment): void {
-  const { changes } = db.prepare('DELETE FROM pending WHERE number = ?').run(payment.number);
+/**
+ * It names each property of the payment, as do `clear` and `cleared`. A release that few members had is taken back by
+ * the next one. That one would otherwise set the waiting payments aside, until it has ordered such a payment itself.
+ */
+function release(db: Database, { number, to, amount, dueAtMs }: Payment): void {
+  const { changes } = db.prepare('DELETE FROM pending WHERE number = ?').run(number);
   // A second run shows in the sum.
   db.prepare('INSERT INTO amounts VALUES (?)').run(1 - changes);
-  pay(db, payment);
+  pay(db, { number, to, amount, dueAtMs });
 }
 
 const ledger = {
@@ -68,7 +73,8 @@ const ledger = {
       else db.effect('clear', [payment], { done: 'cleared' });
     },
     release,
-    cleared: (db: Database, _result: undefined, payment: Payment) => release(db, payment),
+    cleared: (db: Database, _result: Payment, { number, to, amount, dueAtMs }: Payment) =>
+      release(db, { number, to, amount, dueAtMs }),
     credit: (db: Database, amount: number) => void db.prepare('INSERT INTO amounts VALUES (?)').run(amount),
     /** Its leader refuses it, if the receiver lacks the command. */
     pay,
@@ -91,7 +97,7 @@ const ledger = {
       };
     },
   },
-  effects: { clear: () => Promise.resolve() },
+  effects: { clear: ({ number, to, amount, dueAtMs }: Payment) => Promise.resolve({ number, to, amount, dueAtMs }) },
 };
 
 const wallet = /* @__PURE__ */ defineMachine({

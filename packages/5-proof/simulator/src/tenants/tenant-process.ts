@@ -16,6 +16,7 @@ import {
   ownTenants,
   TENANT_HISTORY,
 } from '@flotilla/tenants/internal';
+import { simulatedCodeOf } from '../deploys/simulated-code.js';
 import { type ApplicationInstance, type ApplicationLife, kvApplicationWith } from '../world/application.js';
 import { withLeavingMarks } from '../world/leaving-marks.js';
 import { DelayedRunner } from './delayed-runner.js';
@@ -83,7 +84,7 @@ export class TenantProcess implements ApplicationInstance {
     const opened = Promise.withResolvers<Gateway['client']>();
     const client: Gateway['client'] = async (call) => (await opened.promise)(call);
     const { groups } = storesOfMachines(machines, { client, printsFailures: false });
-    const deploys = deploysOf(groups, { client: isChecked ? client : undefined });
+    const deploys = deploysOf(groups, { client: isChecked ? client : undefined, code: simulatedCodeOf(machines) });
     const tenants = keepTenants(groups, this.#life.runtime, {
       disk: this.#disk,
       databases,

@@ -33,7 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [fast, simulator, types, lint, site, checks, slow, deno, chromium, e2e, nightly-share]
+        step: [fast, simulator, types, lint, site, checks, nightly-proof, slow, deno, chromium, e2e, nightly-share]
     env:
       ARGUMENTS: ${{ matrix.step }}
     timeout-minutes: 45

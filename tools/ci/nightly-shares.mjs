@@ -3,7 +3,7 @@ import { listTests } from '../checks/src/list-tests.mjs';
 import { filesBelow, read } from '../checks/src/workspace.mjs';
 import { PARTS } from './steps.mjs';
 
-export const SHARE_COUNT = 24;
+export const SHARE_COUNT = 48;
 
 /** CI must give the same result every time, so its share draws no seed. */
 const SEED = 1;
@@ -17,24 +17,23 @@ const LONG_FORM = /\b(FLOTILLA_FULL|ENGINES)\b/;
 /** The crash points of tenants together would take too long for one share. */
 const TENANT_SCENARIOS = ['change', 'large-change', 'checkpoint', 'snapshot', 'snapshot-source'];
 
+/** These programs have no timeout in real time, so they can use the time in which the tests wait. */
+const BACKGROUND_PROOF = /\b(simulate|crash-points)\/dist\//;
+
 /** Minutes on two cores, by a part of a job's name. They only balance the shares. Any other job counts as 1. */
 const MINUTES = [
-  ['--scenario snapshot-source', 8],
-  ['--scenario snapshot', 5],
   ['bugs/tenants', 5],
   ['rooms/faults', 5],
+  ['abandoned-leases', 4],
   ['e2e/upgrade', 4],
   ['test:deno', 3],
   ['three-runtimes', 3],
   ['fresh-clone', 3],
   ['e2e/certificates.', 3],
   ['soak.full', 2],
-  ['crash-points/dist', 2],
-  ['simulate/dist', 1.5],
   ['chromium', 2],
   ['nemesis/e2e', 2],
   ['e2e-deno', 0.5],
-  ['.slow.', 0.5],
 ];
 
 /** Each job has a `name`, and either a `command`, or the `project` and `path` of a test file. */
@@ -64,10 +63,18 @@ function bugsByArea(command) {
   });
 }
 
-/** Gives each job, the longest first, to the shortest share. Returns { jobs, minutes } for each share. */
-export function sharesOf(jobs) {
+/**
+ * Returns { proof, jobs, minutes } for each share. The proofs for the background take turns. Each other job, the
+ * longest first, goes to the shortest share.
+ */
+export function sharesOf(allJobs) {
+  const { proofs, jobs } = Object.groupBy(allJobs, ({ name }) => (BACKGROUND_PROOF.test(name) ? 'proofs' : 'jobs'));
   const minutesOf = ({ name }) => MINUTES.find(([part]) => name.includes(part))?.[1] ?? 1;
-  const shares = Array.from({ length: SHARE_COUNT }, () => ({ jobs: [], minutes: 0 }));
+  const shares = Array.from({ length: SHARE_COUNT }, (_, at) => ({
+    proof: proofs[at % proofs.length],
+    jobs: [],
+    minutes: 0,
+  }));
   for (const job of jobs.toSorted((a, b) => minutesOf(b) - minutesOf(a) || (a.name < b.name ? -1 : 1))) {
     const shortest = shares.reduce((best, share) => (share.minutes < best.minutes ? share : best));
     shortest.jobs.push(job);

@@ -1,4 +1,5 @@
-// The step `nightly-share`. The number of commits chooses the share, so a commit always gets the same one.
+// The steps `nightly-share` and `nightly-proof`, one of which is the argument. The number of commits chooses the share,
+// so a commit always gets the same one.
 import { commitCount } from '../checks/src/git.mjs';
 import { findChromium } from '../proof/fleet/src/chromium.ts';
 import { commandsOf, nightlyJobs, SHARE_COUNT, sharesOf } from './nightly-shares.mjs';
@@ -13,12 +14,12 @@ if (share === undefined) {
   process.exit(2);
 }
 
-const repeat = `FLOTILLA_SHARE=${number} .ci/run nightly-share`;
-console.log([`Share ${number} of ${SHARE_COUNT} (${repeat}):`, ...share.jobs.map(({ name }) => name)].join('\n  '));
+const [step] = process.argv.slice(2);
+const jobs = step === 'nightly-proof' ? [share.proof] : share.jobs;
+const repeat = `FLOTILLA_SHARE=${number} .ci/run ${step}`;
+console.log([`Share ${number} of ${SHARE_COUNT} (${repeat}):`, ...jobs.map(({ name }) => name)].join('\n  '));
 // The step `chromium` reports a missing browser.
-const commands = commandsOf(share.jobs).filter(
-  (command) => !command.includes('chromium') || findChromium() !== undefined,
-);
+const commands = commandsOf(jobs).filter((command) => !command.includes('chromium') || findChromium() !== undefined);
 const failures = [];
 for (const command of commands) {
   const output = [];

@@ -26,6 +26,7 @@ const slow = step('slow', () => [vitest('slow', '--maxWorkers', '3')], [PROCESS_
 const deno = step('deno', () => [npm('test:deno', '--maxWorkers', '3')], [PROCESS_TEST]);
 const chromium = step('chromium', () => [vitest('chromium')], [PROCESS_TEST]);
 const e2e = (name, project, ...folders) => step(name, () => [vitest(project, ...folders)], [UNIT_TEST]);
+const share = (name) => step(name, () => [['node', 'tools/ci/run-nightly-share.mjs', name]]);
 const program = (name, commands) => step(name, commands, NOT_IN_PROGRAMS);
 
 /** A proof that uses one core. The full tests run it beside the end-to-end tests, which often wait. */
@@ -44,11 +45,12 @@ export const USUAL_STEPS = [
   lint,
   site,
   checks,
+  { ...share('nightly-proof'), isBackground: true },
   slow,
   deno,
   chromium,
   e2e('e2e', 'e2e'),
-  step('nightly-share', () => [['node', 'tools/ci/run-nightly-share.mjs']]),
+  share('nightly-share'),
 ];
 
 /** The full tests. They run with FLOTILLA_FULL=1, which adds the nightly tests and the long forms of others. */

@@ -3,7 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** Tests that take far longer than the size of their files suggests. */
 const LONG = [
   /\/e2e\/(certificates|tabs|memory|engines|lock-command|playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade|mixed-transports|typed-cluster)\.test\.ts$/,
-  /\/(hunt|engines|machine-subject|conformance|lossy-conformance|slow-link-run)\.slow\./,
+  /\/(hunt|engines|(database|deploy|machine)-subject|conformance|lossy-conformance|slow-link-run)\.slow\./,
 ];
 
 /**

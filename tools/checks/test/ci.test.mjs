@@ -83,16 +83,18 @@ describe('the full tests', () => {
   });
 
   test('the shares of CI together run every nightly test and every proof, and none is long', () => {
-    const shares = sharesOf(nightlyJobs());
-    const words = shares.flatMap(({ jobs }) => commandsOf(jobs)).flat();
+    const allJobs = nightlyJobs();
+    const shares = sharesOf(allJobs);
+    expect(new Set(shares.flatMap(({ proof, jobs }) => [proof, ...jobs]))).toEqual(new Set(allJobs));
+    const words = shares.flatMap(({ proof, jobs }) => commandsOf([proof, ...jobs])).flat();
     const isNightly = (path) =>
       path.includes('.full.test.') || NIGHTLY_TESTS.some((one) => posix.matchesGlob(path, one));
     const proofs = PARTS.proofs.flatMap((step) => step.commands(1)).flat();
     expect([...sourceFiles().filter(isNightly), ...proofs].filter((word) => !words.includes(word))).toEqual([]);
     const planted = words.flatMap((word, at) => (words[at - 1] === '--only' ? word.split(',') : []));
     expect(ALL_BUGS.map(({ name }) => name).filter((name) => !planted.includes(name))).toEqual([]);
-    expect(words.filter((_, at) => words[at - 1] === '--scenario').toSorted()).toEqual(SCENE_NAMES.toSorted());
-    expect(Math.max(...shares.map(({ minutes }) => minutes))).toBeLessThanOrEqual(8);
+    expect(new Set(words.filter((_, at) => words[at - 1] === '--scenario'))).toEqual(new Set(SCENE_NAMES));
+    expect(Math.max(...shares.map(({ minutes }) => minutes))).toBeLessThanOrEqual(5);
   });
 });
 

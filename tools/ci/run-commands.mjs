@@ -16,6 +16,14 @@ export async function runCommands(commands, write, env = {}) {
   return passed;
 }
 
+/**
+ * Gives `command` the lowest priority. Each command has its own session, and Linux can divide the time among sessions
+ * first: see the autogroup feature in sched(7).
+ */
+export function inBackground(command) {
+  return ['sh', '-c', 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"', 'sh', ...command];
+}
+
 function runCommand([program, ...args], write, env) {
   // With a process group of its own, the servers that a test has started end with the command.
   const options = { cwd: root, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'], detached: true };

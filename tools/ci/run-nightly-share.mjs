@@ -3,7 +3,7 @@
 import { commitCount } from '../checks/src/git.mjs';
 import { findChromium } from '../proof/fleet/src/chromium.ts';
 import { commandsOf, nightlyJobs, SHARE_COUNT, sharesOf } from './nightly-shares.mjs';
-import { runCommands } from './run-commands.mjs';
+import { inBackground, runCommands } from './run-commands.mjs';
 
 const LINES_OF_A_FAILURE = 12;
 
@@ -15,7 +15,8 @@ if (share === undefined) {
 }
 
 const [step] = process.argv.slice(2);
-const jobs = step === 'nightly-proof' ? [share.proof] : share.jobs;
+const isProof = step === 'nightly-proof';
+const jobs = isProof ? [share.proof] : share.jobs;
 const repeat = `FLOTILLA_SHARE=${number} .ci/run ${step}`;
 console.log([`Share ${number} of ${SHARE_COUNT} (${repeat}):`, ...jobs.map(({ name }) => name)].join('\n  '));
 // The step `chromium` reports a missing browser.
@@ -27,7 +28,7 @@ for (const command of commands) {
     output.push(data);
     process.stdout.write(data);
   };
-  if (await runCommands([command], write, { FLOTILLA_FULL: '1' })) continue;
+  if (await runCommands([isProof ? inBackground(command) : command], write, { FLOTILLA_FULL: '1' })) continue;
   const end = output.join('').trimEnd().split('\n').slice(-LINES_OF_A_FAILURE);
   failures.push([`FAILED: FLOTILLA_FULL=1 ${command.join(' ')}`, ...end].join('\n  '));
 }

@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { root } from '../checks/src/workspace.mjs';
 import { findChromium } from '../proof/fleet/src/chromium.ts';
 import { currentTree, reportOf, resultOf, RESULTS_FOLDER, saveResult } from './results.mjs';
-import { runCommands } from './run-commands.mjs';
+import { inBackground, runCommands } from './run-commands.mjs';
 import { FULL_STEPS, PARTS, USUAL_STEPS } from './steps.mjs';
 
 const namesOf = (steps) => steps.map(({ name }) => name);
@@ -141,7 +141,7 @@ async function runStep({ name, commands }, { isBackground = false, seed, env }) 
   write(`\n=== ${name}${seed === undefined ? '' : `, with FLOTILLA_SEED=${seed}`}\n`);
   const lacksBrowser = name === 'chromium' && findChromium() === undefined;
   if (lacksBrowser) write('Not tried: the step chromium (no Chromium)\n');
-  const own = commands(seed).map((command) => (isBackground ? ['nice', '-n', '19', ...command] : command));
+  const own = commands(seed).map((command) => (isBackground ? inBackground(command) : command));
   const passed = lacksBrowser ? !isCi : await runCommands(own, write, env);
   const lines = readFileSync(log, 'utf8').trimEnd().split('\n');
   const notTried = lines.filter((line) => line.startsWith('Not tried: '));

@@ -1,6 +1,6 @@
 // A bank whose accounts are tenants of two databases, instances of a machine, and keys. They pay each other by
 // messages.
-import type { FlotillaClient } from '@flotilla/client';
+import type { FlotillaClient, Instances } from '@flotilla/client';
 import { type AnyMachine, databaseMachine, defineMachine } from '@flotilla/machine/internal';
 import { headKeyOf } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
@@ -41,15 +41,11 @@ function pay(db: Database, { to, amount }: Payment, command = 'credit'): void {
   db.send(...to, command, amount);
 }
 
-/**
- * It names each property of the payment, as do `clear` and `cleared`. A release that few members had is taken back by
- * the next one. That one would otherwise set the waiting payments aside, until it has ordered such a payment itself.
- */
-function release(db: Database, { number, to, amount, dueAtMs }: Payment): void {
-  const { changes } = db.prepare('DELETE FROM pending WHERE number = ?').run(number);
+function release(db: Database, payment: Payment): void {
+  const { changes } = db.prepare('DELETE FROM pending WHERE number = ?').run(payment.number);
   // A second run shows in the sum.
   db.prepare('INSERT INTO amounts VALUES (?)').run(1 - changes);
-  pay(db, { number, to, amount, dueAtMs });
+  pay(db, payment);
 }
 
 const ledger = {
@@ -73,8 +69,7 @@ const ledger = {
       else db.effect('clear', [payment], { done: 'cleared' });
     },
     release,
-    cleared: (db: Database, _result: Payment, { number, to, amount, dueAtMs }: Payment) =>
-      release(db, { number, to, amount, dueAtMs }),
+    cleared: (db: Database, _result: Payment, payment: Payment) => release(db, payment),
     credit: (db: Database, amount: number) => void db.prepare('INSERT INTO amounts VALUES (?)').run(amount),
     /** Its leader refuses it, if the receiver lacks the command. */
     pay,
@@ -97,7 +92,10 @@ const ledger = {
       };
     },
   },
-  effects: { clear: ({ number, to, amount, dueAtMs }: Payment) => Promise.resolve({ number, to, amount, dueAtMs }) },
+  effects: { clear: (payment: Payment) => Promise.resolve(payment) },
+  // A deploy stops with the faults, and may be half done or taken back by then. A leader whose release has had no such
+  // payment would set it aside until the deploy goes on. All releases have these functions, so any of them can run it.
+  plainData: { release: [0], clear: [0], cleared: [0, 1] },
 };
 
 const wallet = /* @__PURE__ */ defineMachine({
@@ -155,12 +153,15 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
     violated('backup', 'a follower has ended by itself');
   },
   async accountsOf(client, runtime) {
-    const all = KINDS.flatMap((kind) => KEYS.map((key) => ({ accounts: client.machine<typeof ledger>(kind), key })));
+    const all = KINDS.flatMap((kind) =>
+      KEYS.map((key) => ({ accounts: client.machine<typeof ledger>(kind), kind, key })),
+    );
     // A credit sends nothing, so an outbox that is empty once nothing is pending stays empty.
     const until = runtime.now() + PATIENCE_MS;
-    for (const { accounts, key } of all) {
+    for (const { accounts, kind, key } of all) {
       while ((await accounts.of(key).account()).pending > 0 || (await accounts.show(key))?.outbox.length) {
-        if (runtime.now() > until) violated('backup', `a payment of "${key}" never ends`);
+        if (runtime.now() > until)
+          violated('backup', `a payment of ${kind} "${key}" never ends: ${await workOf(accounts, key)}`);
         await delay(runtime, POLL_MS);
       }
     }
@@ -170,6 +171,14 @@ export const MIXED_BANK: Omit<Bank, 'withRestored'> = {
     ];
   },
 };
+
+/** Tells work that waits from work that is lost. */
+async function workOf(accounts: Pick<Instances<AnyMachine>, 'listWork'>, key: string): Promise<string> {
+  const found = [];
+  for await (const work of accounts.listWork())
+    if (work.key === key) found.push(`${work.name} is ${work.state} (${work.error?.message ?? 'no error'})`);
+  return found.join(', ') || 'it has no work';
+}
 
 async function receiptsOf(client: FlotillaClient): Promise<Account> {
   const transfers = [];

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type ClockReadings, KeyClock } from './key-clock.js';
 
 const HOUR = 3_600_000;
@@ -40,6 +40,33 @@ test.each([
 test('a missing voter matters only if the others disagree', () => {
   expect(newClock().undecidedMs(readings(9_000, 9_000, undefined))).toBe(0);
   expect(newClock().undecidedMs(readings(9_000, -HOUR, undefined))).toBe(8_900);
+});
+
+describe('if the voters that answer have no origins, and clocks that are hours ahead', () => {
+  const clockWithOriginsOf = (...nodes: number[]): KeyClock =>
+    new KeyClock(
+      2,
+      100,
+      nodes.map((node) => ({ node, wallClockMs: 10 * HOUR })),
+    );
+
+  test.each([
+    ['a voter with an origin says how much time has passed', [1, 4], 9_000, 9_000],
+    ['the same holds if it has the only origin', [1], 9_000, 9_000],
+    ['no time has passed if that voter is silent', [1, 4], undefined, 100],
+    ['no time has passed if all nodes with origins have left', [4, 5], undefined, 100],
+    ['the origin of a restore counts for all', [0], undefined, 10 * HOUR + 9_000],
+  ])('%s', (_title, nodes, movedMs, timeMs) => {
+    const clock = clockWithOriginsOf(...nodes);
+    clock.confirm(readings(movedMs, 9_000, 9_000), () => true);
+    expect(clock.timeAt(0)).toBe(timeMs);
+  });
+
+  test('the leader waits for a voter with an origin, but not for a node that has left', () => {
+    const silent = readings(undefined, 9_000, 9_000);
+    expect(clockWithOriginsOf(1, 4).undecidedMs(silent)).toBeGreaterThan(HOUR);
+    expect(clockWithOriginsOf(4, 5).undecidedMs(silent)).toBe(0);
+  });
 });
 
 test('downtime that could not be proven is not counted later, against keys that were written since', () => {

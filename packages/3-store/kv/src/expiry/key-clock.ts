@@ -75,14 +75,21 @@ export class KeyClock {
   /** The latest time that a majority of the voters has reached. @param unknown - The time of those without a reading */
   #provenTime(readings: ClockReadings, unknown: number): number {
     const { now, voters, clocks } = readings;
-    const times = voters.map((node) => {
+    const timeOf = (node: number): number => {
       const clock = clocks.get(node);
       return clock === undefined ? unknown : timeByWallClock(this.#origins, node, clock.lowMs);
-    });
-    const byMajority = times.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? -Infinity;
+    };
+    const byMajority = voters.map(timeOf).sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? -Infinity;
+    // After a change of members, a majority may lack origins, and its clocks may be ahead of the one whose origin it
+    // takes. So a node with its own origin must show the time too, unless the only one is gone, as after a restore.
+    const withOrigin = this.#origins
+      .map(({ node }) => node)
+      .filter((node) => clocks.has(node) || voters.includes(node));
+    const isOnlyOriginGone = this.#origins.length === 1 && withOrigin.length === 0;
+    const byOwnOrigin = isOnlyOriginGone ? Infinity : Math.max(...withOrigin.map(timeOf));
     // Within its term, the leader has counted deadlines unless its own wall clock showed a gap.
     const byLeader = this.#ownWallClock(readings) - this.#ownOriginMs;
-    return Math.max(now + this.#offset, Math.min(byMajority, byLeader));
+    return Math.max(now + this.#offset, Math.min(byMajority, byOwnOrigin, byLeader));
   }
 
   #ownWallClock({ clocks }: ClockReadings): number {

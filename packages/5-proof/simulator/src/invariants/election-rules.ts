@@ -27,28 +27,45 @@ export const electionSafety: InvariantFactory = defineInvariant('election-safety
  *
  * An old copy of a disk forgets the node's own campaigns. If no peer has voted in such a campaign, nobody can tell the
  * node of it. That vote does not count, since its candidate has ended and can win no election.
+ *
+ * The copy also forgets votes for peers. Without pre-votes, the node may then campaign in such a term before any peer
+ * can tell it. A vote for itself counts only if it wins, so it must not win.
  */
-export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term', ({ on, onReplica, fail }) => {
+export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term', ({ on, onReplica, onTrace, fail }) => {
   /** By group, voter and term. */
   const candidates = new Map<string, number>();
   /** The computer of each campaign in which no peer has voted, by group, candidate and term. */
   const unanswered = new Map<string, string>();
+  /** The computer of each vote for a peer, by group, voter and term. */
+  const forPeers = new Map<string, string>();
+  /** The votes for peers that an old copy may lack. */
+  const forgotten = new Set<string>();
   on('node-ended', ({ node, how }) => {
     if (how !== 'put-back') return;
     for (const [key, computer] of unanswered) if (computer === node && unanswered.delete(key)) candidates.delete(key);
+    for (const [key, computer] of forPeers) if (computer === node) forgotten.add(key);
   });
   onReplica('message-leaves', (replica, { message }) => {
     const candidate = candidateOf(message);
     if (candidate === NO_NODE) return;
     const { from, term } = message;
     const key = `${replica.group.id}/${from}/${term}`;
+    if (candidate === from && forgotten.has(key)) return;
     const other = candidates.get(key) ?? candidate;
     if (other !== candidate) {
       fail(`${replica.toString()} votes in term ${term} for ${candidate}, and has voted for ${other}`);
     }
-    if (candidate !== from) unanswered.delete(`${replica.group.id}/${candidate}/${term}`);
-    else if (!candidates.has(key)) unanswered.set(key, replica.computer.name);
+    if (candidate !== from) {
+      unanswered.delete(`${replica.group.id}/${candidate}/${term}`);
+      forPeers.set(key, replica.computer.name);
+    } else if (!candidates.has(key)) unanswered.set(key, replica.computer.name);
     candidates.set(key, candidate);
+  });
+  onTrace([TraceKind.RoleChanged], (replica) => {
+    const key = `${replica.group.id}/${replica.nodeId}/${replica.term}`;
+    if (replica.role === Role.Leader && forgotten.has(key)) {
+      fail(`${replica.toString()} was elected with its own vote, and has voted for ${candidates.get(key)}`);
+    }
   });
 });
 

@@ -1,4 +1,4 @@
-import { MessageType } from '@flotilla/raft-core';
+import { MessageType, Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { oneVoteATerm } from '../../src/invariants/election-rules.js';
 import { SyntheticCluster } from '../../test/synthetic-cluster.js';
@@ -41,6 +41,14 @@ describe('one vote per term, as sent on the wire', () => {
     test('detects a forgotten vote for a peer, and a forgotten campaign in which a peer has voted', () => {
       expect(() => votes(putBack(votes(cluster(), 1, 2, 2)), 1, 3, 2)).toThrow(/^one-vote-a-term: /);
       expect(() => votes(putBack(votes(campaign(), 2, 1, 2)), 1, 3, 2)).toThrow(/^one-vote-a-term: /);
+    });
+
+    test('accepts a campaign in the term of a forgotten vote for a peer, but not its victory', () => {
+      const request = { type: MessageType.Vote, to: 3, term: 2 };
+      const c = putBack(votes(cluster(), 1, 2, 2)).role(1, Role.Candidate, 2, { vote: 1 });
+      expect(() => c.leaves(1, request)).not.toThrow();
+      expect(() => c.role(1, Role.Leader, 2, { vote: 1, leader: 1 })).toThrow(/^one-vote-a-term: /);
+      expect(() => votes(cluster(), 1, 2, 2).restarts(1).leaves(1, request)).toThrow(/^one-vote-a-term: /);
     });
   });
 });
